@@ -6,6 +6,7 @@
  */
 import type { Version } from '../../core/protocol/operation.js';
 import type { Entry } from '../../core/protocol/entry.js';
+import { holds } from '../../core/rules.js';
 import { changesIn } from './change.js';
 import type { Change } from './change.js';
 import { ChangeFeed } from './change-feed.js';
@@ -15,13 +16,18 @@ import type { Watch, WatchRequest, WatchSink } from '../ports.js';
 
 /** What subscriptions need of the feed that they share. */
 export interface SharedFeed {
-  /** Up to where those who follow were told; null if it is not known yet. */
+  /** Returns the position of the shared feed, whose latest changes may still be queued; null if unknown. */
   positionOf(partition: number): Version | null;
   /** Of those that are known; the same object for all who ask for the same list, until one moves on. */
   positionsOf(partitions: readonly number[]): Positions;
   leave(subscription: Subscription): void;
-  /** Changes of the part that is being told, which this one has not been told yet. */
-  takeUntold(subscription: Subscription): Change[];
+  /**
+   * Returns the partition in which changes are still queued for a subscription, and the position that
+   * precedes them. Returns null if the subscription has received all changes up to the shared positions.
+   */
+  undelivered(subscription: Subscription): { partition: number; from: Version } | null;
+  /** Discards the changes that are queued for a subscription. */
+  cancelDelivery(subscription: Subscription): void;
 }
 
 export class Subscription implements Watch {
@@ -92,13 +98,18 @@ export class Subscription implements Watch {
     this.tellIfLive();
   }
 
+  /**
+   * Returns the positions from which a client can resume: the sink has received every matching change up to
+   * them. Every cursor is derived from these positions.
+   */
   positions(): Positions {
-    if (this.behind.size === 0 && this.known.size === 0)
+    const queued = holds('cursor-after-delivery') ? this.shared.undelivered(this) : null;
+    if (this.behind.size === 0 && this.known.size === 0 && queued === null)
       return this.shared.positionsOf(this.request.partitions);
     const positions = new Map<number, Version>();
     for (const partition of this.request.partitions) {
-      const position =
-        this.behind.get(partition) ?? this.known.get(partition) ?? this.shared.positionOf(partition);
+      const delivered = queued?.partition === partition ? queued.from : this.shared.positionOf(partition);
+      const position = this.behind.get(partition) ?? this.known.get(partition) ?? delivered;
       if (position !== null) positions.set(partition, position);
     }
     return positions;
@@ -131,11 +142,12 @@ export class Subscription implements Watch {
     this.sink.ended();
   }
 
-  /** Its positions stay where the others are now. */
+  /** Detaches from the shared feed. After {@link resume}, the subscription reads on from its positions. */
   private pause(): void {
     this.isPaused = true;
     this.isLive = false;
     for (const [partition, position] of this.positions()) this.behind.set(partition, position);
+    this.shared.cancelDelivery(this);
     for (const partition of this.request.partitions) this.ownFeed.remove(partition);
     this.known.clear();
   }
@@ -170,10 +182,8 @@ export class Subscription implements Watch {
     const changes = taken.flatMap((entry) => changesIn(entry, isWatched));
     const goesOn = changes.length === 0 || this.sink.changes(changes);
     this.tryToFollow(partition);
-    if (goesOn) return this.tellIfLive();
-    const untold = this.shared.takeUntold(this);
-    if (untold.length > 0) this.sink.changes(untold);
-    this.pause();
+    if (goesOn) this.tellIfLive();
+    else this.pause();
   }
 
   private tellIfLive(): void {

@@ -34,7 +34,14 @@ interface Part {
   through: Version;
 }
 
-type Telling = [subscription: Subscription, partition: number, changes: Change[]];
+/** The fan-out of one {@link Part}, which can span several event loop iterations. */
+interface Delivery {
+  partition: number;
+  /** Position of the shared feed before this part. */
+  from: Version;
+  /** The subscriptions that have yet to receive the part, each with its matching changes. */
+  pending: Map<Subscription, Change[]>;
+}
 
 export class WatchHub implements SharedFeed {
   private readonly feed: ChangeFeed;
@@ -48,7 +55,7 @@ export class WatchHub implements SharedFeed {
   /** What {@link positionsOf} was asked for last; null once a position has changed. */
   private newest: { partitions: readonly number[]; positions: Positions } | null = null;
   private parts: Part[] = [];
-  private telling: Telling[] = [];
+  private delivery: Delivery | null = null;
   private isPlanned = false;
 
   constructor(private readonly options: ChangeFeedOptions) {
@@ -78,10 +85,12 @@ export class WatchHub implements SharedFeed {
     return subscription;
   }
 
-  takeUntold(subscription: Subscription): Change[] {
-    const untold = this.telling.filter(([told]) => told === subscription);
-    if (untold.length > 0) this.telling = this.telling.filter(([told]) => told !== subscription);
-    return untold.flatMap(([, , changes]) => changes);
+  undelivered(subscription: Subscription): Pick<Delivery, 'partition' | 'from'> | null {
+    return this.delivery?.pending.has(subscription) === true ? this.delivery : null;
+  }
+
+  cancelDelivery(subscription: Subscription): void {
+    this.delivery?.pending.delete(subscription);
   }
 
   positionOf(partition: number): Version | null {
@@ -102,6 +111,7 @@ export class WatchHub implements SharedFeed {
 
   leave(subscription: Subscription): void {
     if (!this.subscriptions.delete(subscription)) return;
+    this.cancelDelivery(subscription);
     for (const watched of subscription.request.watched) this.index.delete(watched, subscription);
     for (const partition of subscription.request.partitions) {
       const watchers = (this.watchers.get(partition) ?? 1) - 1;
@@ -157,15 +167,12 @@ export class WatchHub implements SharedFeed {
       if (subscription.request.partitions.includes(partition)) subscription.gone();
   }
 
-  /** One part after the other, each to all who watch it before the next begins. */
+  /** Delivers queued parts in order, and yields to the event loop when the budget is used up. */
   private tell(): void {
     let left = toldPerTurn;
     while (left > 0) {
-      const next = this.telling.shift();
-      if (next !== undefined) {
-        const [subscription, partition, changes] = next;
-        subscription.take(partition, changes);
-        left -= costOf(changes);
+      if (this.delivery !== null) {
+        left = this.deliver(this.delivery, left);
         continue;
       }
       const part = this.parts.shift();
@@ -180,9 +187,22 @@ export class WatchHub implements SharedFeed {
     });
   }
 
+  /** Delivers to pending subscriptions until `budget` is used up, and returns the remaining budget. */
+  private deliver({ partition, pending }: Delivery, budget: number): number {
+    let left = budget;
+    for (const [subscription, changes] of pending) {
+      pending.delete(subscription);
+      subscription.take(partition, changes);
+      left -= costOf(changes);
+      if (left <= 0) return left;
+    }
+    if (this.delivery?.pending === pending) this.delivery = null;
+    return left;
+  }
+
   private begin({ partition, entries, through }: Part): void {
     if (!this.watchers.has(partition)) return;
-    const isFirst = !this.positions.has(partition);
+    const from = this.positions.get(partition);
     this.positions.set(partition, through);
     this.newest = null;
     const found = new Map<Subscription, Change[]>();
@@ -196,8 +216,10 @@ export class WatchHub implements SharedFeed {
         }
       }
     }
-    for (const [subscription, changes] of found) this.telling.push([subscription, partition, changes]);
-    if (!isFirst) return;
+    if (from !== undefined) {
+      this.delivery = { partition, from, pending: found };
+      return;
+    }
     for (const subscription of [...this.subscriptions])
       if (subscription.request.partitions.includes(partition)) subscription.feedBegan(partition);
   }

@@ -23,6 +23,8 @@ const shownElsewhere: Partial<Record<RuleName, string>> = {
   'partitions-go-to-able-workers': 'unit/control/format-gate',
   // Within what is promised, no position that was told is written again.
   'positions-name-epochs': 'unit/replication/change-reads',
+  // Simulated runs have too few watchers for a fan-out to span event loop iterations.
+  'cursor-after-delivery': 'unit/watch/watch-delivery',
   'put-aside-until-whole': 'unit/control/plan-store-requests',
   // It makes the time shorter in which a lease is wrong, and never ends it.
   'peer-clocks-heard': 'unit/replication/clock-comparison',

@@ -1,70 +1,9 @@
-/**
- * Who watches at one worker. It leads the first partition, whose log is scripted; the second is out of reach.
- */
 import { expect, it } from '@jest/globals';
-import type { ChangesOutcome, ChangesRead } from '../../../core/protocol/changes.js';
-import type { Entry } from '../../../core/protocol/entry.js';
-import type { Version } from '../../../core/protocol/operation.js';
-import type { LocalReplicas, WatchSink } from '../../../node/ports.js';
-import { ChangeAnswers } from '../../../node/watch/change-answers.js';
-import type { ChangeFeedOptions } from '../../../node/watch/change-feed.js';
+import type { WatchSink } from '../../../node/ports.js';
 import { formatCursor } from '../../../node/watch/cursor.js';
-import { WatchHub } from '../../../node/watch/watch-hub.js';
-import { checksum } from '../../../node/storage/checksum.js';
-import { entry } from '../../storage/entries.js';
+import { OneWorker } from './one-worker.js';
 
-const partitions = [0];
-const request = { watched: [{ text: '', isPrefix: true }], partitions, since: null };
-
-class OneWorker {
-  /** Where its log ends. */
-  end: Version = { epoch: 1, seq: 5 };
-  now = 0;
-  readonly hub: WatchHub;
-  private readonly deferred: (() => void)[] = [];
-  private waiting: (() => void)[] = [];
-  private readonly entries: Entry[] = [];
-
-  constructor() {
-    const local = {
-      ring: () => ({ partitions: ['a', 'b'].map((id) => ({ epoch: 1, primary: { id }, voters: [{ id }] })) }),
-      readChanges: (_partition: number, _epoch: number, { after }: ChangesRead, done: unknown) =>
-        (done as (outcome: ChangesOutcome) => void)(this.read(after)),
-      awaitCommit: (_partition: number, run: () => void) => this.waiting.push(run),
-    } as unknown as LocalReplicas;
-    const clock = { now: () => this.now, wall: () => 0 };
-    const defer = (run: () => void) => void this.deferred.push(run);
-    const answers = new ChangeAnswers(local, clock, defer);
-    const options = { id: 'a', clock, checksum, local, isConnected: () => false, answers, defer };
-    this.hub = new WatchHub(options as unknown as ChangeFeedOptions);
-  }
-
-  /** How often a feed began. */
-  begun = 0;
-
-  private read(after: Version | null): ChangesOutcome {
-    if (after === null) this.begun += 1;
-    if (after !== null && after.epoch < this.end.epoch) return { type: 'gone' };
-    const entries = this.entries.filter(({ seq }) => after !== null && seq > after.seq);
-    return { type: 'found', entries, through: this.end };
-  }
-
-  write(key: string, valueBytes: number): void {
-    this.end = { epoch: 1, seq: this.end.seq + 1 };
-    this.entries.push(entry(1, this.end.seq, { key, value: 'v'.repeat(valueBytes) }));
-    this.committed();
-  }
-
-  turns(count: number): void {
-    for (let turn = 0; turn < count; turn += 1) for (const run of this.deferred.splice(0)) run();
-  }
-
-  committed(): void {
-    const { waiting } = this;
-    this.waiting = [];
-    for (const run of waiting) run();
-  }
-}
+const request = { watched: [{ text: '', isPrefix: true }], partitions: [0], since: null };
 
 it('those who begin anew after a log was replaced are told so once', () => {
   const worker = new OneWorker();
@@ -85,7 +24,7 @@ it('those who begin anew after a log was replaced are told so once', () => {
   begin();
   worker.turns(5);
   expect({ live, gone }).toEqual({ live: 2, gone: 0 });
-  worker.end = { epoch: 2, seq: 3 };
+  worker.ends[0] = { epoch: 2, seq: 3 };
   worker.committed();
   worker.turns(20);
   expect({ live, gone }).toEqual({ live: 4, gone: 2 });
@@ -103,7 +42,7 @@ it('all who watch alike share their positions, so that a cursor is written once'
   for (const watch of watches) watch.start();
   worker.turns(5);
   const [first, second] = watches.map((watch) => watch.positions());
-  expect(first).toEqual(new Map([[0, worker.end]]));
+  expect(first).toEqual(new Map([[0, worker.ends[0]]]));
   expect(second).toBe(first);
   expect(formatCursor('store', 1, first ?? new Map())).not.toBe(formatCursor('other', 1, first ?? new Map()));
 });
