@@ -141,7 +141,7 @@ function transact(table: MemoryTable, _parameters: URLSearchParams, { body = '' 
     const { op, key } = operation;
     if (op === 'delete') table.delete(key, version);
     else if (op === 'put') table.put(key, rowOf(operation, version));
-    else if (op === 'append') table.put(jobKey(key, version), rowOf(operation, version));
+    else if (op === 'append') table.put(jobKey(table, key, version), rowOf(operation, version));
     else table.put(key, rowOf({ ...operation, value: String(sums.next().value) }, version));
   }
   return answerOf({ version, numbers, rows });

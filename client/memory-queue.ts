@@ -5,12 +5,18 @@ import type { MemoryAnswer } from './memory-answer.js';
 import type { MemoryTable } from './memory-table.js';
 
 const numberDigits = 16;
+const jobNumber = /^0\d{15}(?=\.|$)/;
 const claimSecondsMax = 86_400;
 const tag = /\{[^}]+\}/;
 const none: MemoryAnswer = { status: 204 };
 
-export function jobKey(queue: string, version: string): string {
-  return queue + version.slice(version.indexOf('-') + 1).padStart(numberDigits, '0');
+/** Returns a unique key for a new job that sorts behind the queue's other jobs, including imported ones. */
+export function jobKey(table: MemoryTable, queue: string, version: string): string {
+  const [epoch = 0, seq = 0] = version.split('-').map(Number);
+  const numbers = table.keys(queue).map((key) => jobNumber.exec(key.slice(queue.length))?.[0]);
+  const number = Math.max(seq, Number(numbers.findLast((found) => found !== undefined) ?? 0) + 1);
+  const suffix = epoch.toString(36) + (number === seq ? '' : `-${seq.toString(36)}`);
+  return `${queue}${String(number).padStart(numberDigits, '0')}.${suffix}`;
 }
 
 export function appendJob(
@@ -20,7 +26,7 @@ export function appendJob(
 ): MemoryAnswer {
   if (!tag.test(queue)) return problem(400, 'malformed-key', 'The name of a queue has a {tag}.');
   const version = table.nextVersion();
-  const key = jobKey(queue, version);
+  const key = jobKey(table, queue, version);
   const contentType = headers['Content-Type'] ?? '';
   table.put(key, { value: bytesOf(body), contentType, version, endsAt: Infinity });
   return { ...answerOf({ key, version }, version), status: 201 };

@@ -1,12 +1,15 @@
 /** What a job of a queue needs of the table, beside the keys that its transaction names. */
+import { keyText } from '../core/protocol/entry.js';
 import { deadlineKey } from '../core/protocol/expiry.js';
 import type { KeyRange } from '../core/protocol/key-range.js';
-import { claimKey, claimsOf, jobKey } from '../core/protocol/queue.js';
+import { claimKey, claimsOf } from '../core/protocol/queue.js';
 import type { Transaction } from '../core/protocol/transaction.js';
 import type { ReplicaMachine } from '../core/replication/replica-machine.js';
 import type { Table } from './ports.js';
 
 const jobsAtOnce = 256;
+/** Keys read from the end of a queue. More than one, because clients can also store keys of their own there. */
+const tailKeys = 64;
 const claimsAtOnce = 1_024;
 /** Of a queue whose first jobs are all in hand, in one turn of the event loop. */
 const readsPerTurn = 16;
@@ -20,9 +23,9 @@ export class StoredQueues {
 
   /** `long`: ask again, and more of the queue will have been read. */
   keysOf(partition: number, { operations }: Transaction): Uint8Array[] | 'corrupt' | 'long' {
+    if (!this.loadTails(partition, operations)) return 'corrupt';
     const keys: Uint8Array[] = [];
     for (const { type, key } of operations) {
-      if (type === 'append') keys.push(...this.namesIn(partition, key));
       if (type !== 'claim') continue;
       const found = this.find(partition, key);
       if (found !== 'found') return found;
@@ -32,10 +35,18 @@ export class StoredQueues {
     return keys;
   }
 
-  /** That a job may get which is appended now. */
-  private namesIn(partition: number, queue: Uint8Array): Uint8Array[] {
-    const version = this.machine.queues.nextVersion(partition);
-    return version === null ? [] : [jobKey(queue, version), jobKey(queue, version, true)];
+  /** Loads the last job numbers of the queues that a transaction appends to. Returns false on corruption. */
+  private loadTails(partition: number, operations: Transaction['operations']): boolean {
+    const queues = operations.filter(({ type }) => type === 'append').map(({ key }) => key);
+    if (queues.length === 0) return true;
+    let isIntact = true;
+    this.machine.queues.loadTails(partition, queues, (range) => {
+      const read = { ...form, range, wanted: 'keys', isReverse: true, limit: tailKeys } as const;
+      const found = this.table.readRange(partition, read);
+      if (found === 'corrupt') isIntact = false;
+      return found === 'corrupt' ? [] : found.rows.map(({ key }) => keyText(key));
+    });
+    return isIntact;
   }
 
   /** Reads on until a free job is known, or that there is none. */

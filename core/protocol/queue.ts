@@ -11,6 +11,8 @@ import { deadlineKey, expiringKeyBytesMax } from './expiry.js';
 import type { Version } from './operation.js';
 
 const seqDigits = 16;
+/** The suffix is optional, because stored and exported queues can contain jobs without it. */
+const jobKeyEnd = /(0\d{15})(?:\.[\da-z-]{1,21})?$/;
 /** What a queue's name may have, so that those of its jobs can be held. */
 export const queueBytesMax = expiringKeyBytesMax - 2 * (seqDigits + 1);
 /** A claim is short, or what is left of those that nobody needs any more would pile up. */
@@ -44,15 +46,38 @@ export function jobOfClaim(name: Uint8Array): Uint8Array | null {
 }
 
 /**
- * What an append makes of the queue's name: jobs lie in the order in which they came. `isWhole`: with the
- * epoch, which no other job of any store has.
+ * Returns the key of a newly appended job: the queue name, a 16-digit job number and a suffix.
+ *
+ * The number orders the job. It is the log position of the append, unless the queue contains a job with that
+ * or a higher number, which happens after an import or a prefix restore from another cluster. The suffix
+ * makes the key unique, because numbers recur after a restore: it is the epoch in base 36, followed by the
+ * log position if the number differs from it.
+ *
+ * @param version - The version of the append.
+ * @param lastNumber - An upper bound for the numbers of the queue's jobs; 0 for an empty queue.
+ * @example
+ * jobKey(queue, { epoch: 495_000_000, seq: 131 }, 0); // {thumbs}/0000000000000131.86pkg0
  */
-export function jobKey(queue: Uint8Array, { epoch, seq }: Version, isWhole = false): Uint8Array {
-  const number = String(seq).padStart(seqDigits, '0') + (isWhole ? `.${epoch}` : '');
-  const key = new Uint8Array(queue.length + number.length);
-  key.set(queue);
-  key.set(bytesOfKeyText(number), queue.length);
-  return key;
+export function jobKey(queue: Uint8Array, { epoch, seq }: Version, lastNumber: number): Uint8Array {
+  const number = Math.max(seq, lastNumber + 1);
+  const suffix = epoch.toString(36) + (number === seq ? '' : `-${seq.toString(36)}`);
+  return bytesOfKeyText(`${numberedKey(keyText(queue), number)}.${suffix}`);
+}
+
+function numberedKey(queue: string, number: number): string {
+  return queue + String(number).padStart(seqDigits, '0');
+}
+
+/** Returns the key range that contains the appended jobs of a queue with a number of at least `from`. */
+export function jobsFrom(queue: Uint8Array, from: number): { start: Uint8Array; end: Uint8Array } {
+  const name = keyText(queue);
+  return { start: bytesOfKeyText(numberedKey(name, from)), end: bytesOfKeyText(`${name}1`) };
+}
+
+/** Splits the text of a job key into queue name and job number. Returns null for other keys. */
+export function parseJobKey(key: string): { queue: string; number: number } | null {
+  const found = jobKeyEnd.exec(key);
+  return found === null ? null : { queue: key.slice(0, found.index), number: Number(found[1]) };
 }
 
 /** The claims of the jobs from one place to another. */

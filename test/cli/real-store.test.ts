@@ -154,7 +154,7 @@ describe('kvorum', () => {
   it('runs a command for each job of a queue, and again where it failed', async () => {
     const jobs = ['a', 'b'];
     for (const job of jobs)
-      expect((await run(['append', '{cli}/', job])).stdout.toString()).toMatch(/^\{cli\}\/\d{16}\n$/);
+      expect((await run(['append', '{cli}/', job])).stdout.toString()).toMatch(/^\{cli\}\/\d{16}\.\w+\n$/);
     const log = path.join(folder, 'jobs');
     const script = `job=$(cat); echo "$job $KVORUM_KEY" >> ${log}; test $job != a || test $(grep -c ^a ${log}) = 2`;
     const command = ['--', 'sh', '-c', script];

@@ -21,7 +21,7 @@ export const queueCases: ClientCase[] = [
       const mails = kv.collection('{mails}/', json<{ to: string }>());
       const first = await append(mails, 'out/', { to: 'ada' });
       await append(mails, 'out/', { to: 'bob' });
-      equal(first.key.length, 'out/'.length + 16);
+      equal(/^out\/\d{16}\.\w+$/.test(first.key), true);
       const job = await claim(mails, 'out/');
       equal([job?.key, job?.value], [first.key, { to: 'ada' }]);
       equal((await claim(mails, 'out/'))?.value, { to: 'bob' });
@@ -30,6 +30,15 @@ export const queueCases: ClientCase[] = [
       await mails.delete(first.key, { ifMatch: job?.version ?? '' });
       await throws(InvalidRequestError, () => append(kv, 'mails/', 'x'));
       await throws(InvalidRequestError, () => claim(kv, '{mails}/', { ttl: 0 }));
+    },
+  },
+  {
+    name: 'appends behind a job that was imported from another cluster',
+    async run(kv) {
+      await kv.put('{moved}/0000000000500000', 'imported');
+      await append(kv, '{moved}/', 'new');
+      equal((await claim(kv, '{moved}/'))?.value, 'imported');
+      equal((await claim(kv, '{moved}/'))?.value, 'new');
     },
   },
   {

@@ -26,14 +26,13 @@ const noValue = new Uint8Array(0);
 /** Of jobs that are free again, in one entry; but one of them, however large it is. */
 const freedBytesMax = 1024 * 1024;
 
+/** Returns the changes that add a job behind job number `lastNumber`, the last of its queue. */
 export function append(
   { key: queue, contentType, value }: TransactionOperation,
-  state: KeyState,
+  lastNumber: number,
   { version }: Moment,
 ): JobChanges {
-  const named = jobKey(queue, version);
-  // A job that was imported from another store may have this number.
-  const key = state.of(named) === null ? named : jobKey(queue, version, true);
+  const key = jobKey(queue, version, lastNumber);
   return {
     changes: [{ kind: 'put', created: true, key, contentType, value }],
     row: { key, version, contentType: '', value: noValue },

@@ -5,7 +5,7 @@ import { parseDeadline } from '../../protocol/expiry.js';
 import { endOfPrefix } from '../../protocol/key-range.js';
 import type { KeyRange } from '../../protocol/key-range.js';
 import type { Version } from '../../protocol/operation.js';
-import { bytesOfKeyText, claimMark } from '../../protocol/queue.js';
+import { bytesOfKeyText, claimMark, jobsFrom } from '../../protocol/queue.js';
 import type { TableRange } from '../../protocol/range-read.js';
 import { assert } from '../../assert.js';
 import { holds } from '../../rules.js';
@@ -50,10 +50,22 @@ export class QueueReads {
     return first === undefined ? null : bytesOfKeyText(first);
   }
 
-  /** What an entry would have that is written now; null if this worker does not lead. */
-  nextVersion(partition: number): Version | null {
-    const { leader = null, log } = this.context.replicas.get(partition) ?? {};
-    return leader === null || log === undefined ? null : { epoch: leader.epoch, seq: log.lastSeq + 1 };
+  /**
+   * Ensures that the primary has the last job number of each queue, before it evaluates appends to them.
+   *
+   * @param lastKeys - Returns the last keys of a range of the table. Called only for uncached queues.
+   */
+  loadTails(partition: number, queues: readonly Uint8Array[], lastKeys: (range: KeyRange) => string[]): void {
+    const replica = this.context.replicas.get(partition);
+    if (replica === undefined || replica.leader === null) return;
+    const { leader, log } = replica;
+    const { tails } = (leader.queues ??= new Queues());
+    const uncached = () => queues.filter((queue) => tails.of(keyText(queue)) === undefined);
+    if (uncached().length === 0) return;
+    tails.evictIfFull();
+    const missing = uncached();
+    const stored = missing.flatMap((queue) => lastKeys(jobsFrom(queue, log.lastSeq + 1)));
+    tails.load(missing.map(keyText), [...stored, ...leader.unapplied.keys()]);
   }
 
   private jobsOf(partition: number, queue: Uint8Array): FreeJobs | null {

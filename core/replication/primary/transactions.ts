@@ -154,7 +154,7 @@ function perform(
       return changes === null ? 'condition' : { changes };
     }
     case 'append':
-      return append(operation, state, moment);
+      return append(operation, state.lastJobNumber(key), moment);
     case 'claim': {
       const job = state.freeJob(key);
       return job === null ? { changes: [] } : claim(job, by, state, moment);
@@ -248,6 +248,11 @@ class CurrentState {
     this.newestSeq = this.replica.log.lastSeq;
     const first = this.leader.queues?.of(keyText(queue)).first;
     return first === undefined ? null : bytesOfKeyText(first);
+  }
+
+  /** Returns an upper bound for the job numbers in a queue. */
+  lastJobNumber(queue: Uint8Array): number {
+    return this.leader.queues?.tails.of(keyText(queue)) ?? 0;
   }
 
   holdIfTied(key: Uint8Array, current: Pick<Row, 'version'> | null, dueAt: number | null): void {

@@ -7,6 +7,7 @@
 import { expiringKeyBytesMax } from '../../protocol/expiry.js';
 import { claimMark } from '../../protocol/queue.js';
 import { holds } from '../../rules.js';
+import { QueueTails } from './queue-tails.js';
 
 /** With more, the later half is forgotten. */
 const knownMax = 512;
@@ -80,6 +81,7 @@ export function isJob(key: string): boolean {
 
 /** Those of one partition that somebody has asked for. */
 export class Queues {
+  readonly tails = new QueueTails();
   private readonly byName = new Map<string, FreeJobs>();
 
   of(queue: string): FreeJobs {
@@ -93,6 +95,7 @@ export class Queues {
   }
 
   wrote(key: string, isDelete: boolean): void {
+    if (!isDelete) this.tails.observe(key);
     for (const jobs of this.byName.values()) jobs.wrote(key, isDelete);
   }
 }

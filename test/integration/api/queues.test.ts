@@ -165,7 +165,7 @@ describe('a queue', () => {
     };
     const done = await transact('{jobs}state');
     expect(done).toMatchObject({
-      appended: [expect.stringMatching(/^\{jobs\}\/\d{16}$/)],
+      appended: [expect.stringMatching(/^\{jobs\}\/\d{16}\.\w+$/)],
       rows: [{ absent: true }],
     });
     expect(await transact('{jobs}state')).toMatchObject({ status: 412 });

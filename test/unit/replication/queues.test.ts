@@ -105,7 +105,7 @@ describe('a queue', () => {
   it('hands out its jobs in the order in which they came, each to one', () => {
     const queue = new Queue();
     const jobs = [queue.append(), queue.append(), queue.append()];
-    expect(jobs[0]).toMatch(/^\{jobs\}\/\d{16}$/);
+    expect(jobs[0]).toMatch(/^\{jobs\}\/\d{16}\.\w+$/);
     expect([...jobs].sort()).toEqual(jobs);
     expect([queue.claim(), queue.claim(), queue.claim(), queue.claim()]).toEqual([...jobs, undefined]);
   });
@@ -167,8 +167,53 @@ describe('a queue', () => {
     const next = queue.a.replica.log.lastSeq + 2;
     const imported = `${name}${String(next).padStart(16, '0')}`;
     queue.put(imported);
-    expect(queue.append()).toBe(`${imported}.2`);
-    expect(queue.claim()).toBe(imported);
+    const appended = queue.append();
+    expect([queue.claim(), queue.claim()]).toEqual([imported, appended]);
+    expect(appended).not.toBe(imported);
+  });
+
+  const importedKeys = ['0000000000500000', '0000000000500000.zzzzzz', '0000000000500000.zzzzzz-5'];
+  const afterImport: Record<string, (queue: Queue) => void> = {
+    'in the log': () => undefined,
+    'in the log of a new primary': (queue) => queue.lead(),
+    'in the table of a new primary': (queue) => {
+      queue.apply();
+      queue.lead();
+    },
+    'followed by a key that is not a job number': (queue) => {
+      queue.put(`${name}09-manual`);
+      queue.apply();
+      queue.lead();
+    },
+  };
+  describe.each([false, true])('with an earlier append: %s', (hasEarlierAppend) => {
+    const cases = importedKeys.flatMap((key) => Object.keys(afterImport).map((where) => [key, where]));
+
+    it.each(cases)('appends behind the imported job %s %s', (key, where) => {
+      const queue = new Queue();
+      const jobs = hasEarlierAppend ? [queue.append()] : [];
+      queue.put(name + key);
+      afterImport[where]?.(queue);
+      jobs.push(name + key, queue.append(), queue.append());
+      queue.lead();
+      jobs.push(queue.append());
+      expect(jobs.map(() => queue.claim())).toEqual(jobs);
+    });
+  });
+
+  it('does not reuse a job key after a restore or after the same job is imported again', () => {
+    const [original, restored] = [new Queue(), new Queue()];
+    restored.lead();
+    const issued = [original.append(), restored.append()];
+    for (let round = 0; round < 2; round += 1) {
+      restored.lead();
+      restored.put(`${name}0000000000500000`);
+      const job = restored.append();
+      restored.remove(job);
+      restored.apply();
+      issued.push(job);
+    }
+    expect(new Set(issued).size).toBe(issued.length);
   });
 
   it.each([1, 2, 3, 4, 5, 6])('always hands out the first that is free (seed %i)', (seed) => {
