@@ -219,6 +219,7 @@ async function serve(
     attempts.ringChanged(ring, clock.now());
     gateway.ringChanged();
   });
+  worker.onBeforeCut(() => gateway.checkpointClocks());
   const latency = new LatencyHistory();
   const shown = {
     id,

@@ -48,6 +48,7 @@ export class Worker implements WorkerInbox, LocalReplicas {
   private ringVersion = 0;
   private onRing: (ring: RingRecord) => void = () => undefined;
   private readonly at: Instant = { now: 0, wall: 0 };
+  private beforeCut: () => void = () => undefined;
   /** For people to look at. */
   readonly measured: Measurements;
 
@@ -110,6 +111,11 @@ export class Worker implements WorkerInbox, LocalReplicas {
 
   onRingChange(listener: (ring: RingRecord) => void): void {
     this.onRing = listener;
+  }
+
+  /** Sets a listener that runs just before writes are paused for a consistent cut. The cut includes its writes. */
+  onBeforeCut(listener: () => void): void {
+    this.beforeCut = listener;
   }
 
   /** The replicas as they are, for status pages and the simulator's checkers: to be looked at only. */
@@ -284,6 +290,7 @@ export class Worker implements WorkerInbox, LocalReplicas {
     if (request.type === 'backup') return this.options.archives?.order(controller, request.order);
     if (request.type === 'log') return this.options.archives?.orderLog(controller, request.order);
     if (request.type === 'keyRestore') return this.options.keyRestores?.order(controller, request.order);
+    if (request.type === 'mark' && request.step === 'hold') this.beforeCut();
     this.run(this.machine.controllerRequest(this.instant(), controller, request));
   }
 

@@ -53,6 +53,12 @@ export function dueKey(at: number, key: Uint8Array): Uint8Array {
   return named(byDeadline, String(at).padStart(digits, '0'), key);
 }
 
+/**
+ * An internal key that never exists. A log entry needs at least one change, so an entry whose only purpose is
+ * to record the log time deletes this key.
+ */
+export const clockKey = dueKey(0, new Uint8Array(0));
+
 /** All that are due up to this time. */
 export function dueRange(throughMs: number): { start: Uint8Array; end: Uint8Array } {
   const nothing = new Uint8Array(0);

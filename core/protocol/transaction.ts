@@ -31,10 +31,13 @@ const operation = struct({
    * Where the key is the name of a queue, `append` makes a job, and `claim` hands one out for `by`
    * milliseconds. Where it is a job, `release` makes it free again, if its claim was due at `by` and still is
    * (0: in any case), and `defer` after `by` milliseconds: it is nobody's until then.
+   *
+   * `checkpointClock` ignores its key and changes no data. It adds a log entry, which records the log time.
    */
   type: word([
     ...(['put', 'delete', 'increment', 'expire', 'end', 'keep', 'left'] as const),
     ...(['tie', 'endTied', 'close', 'append', 'claim', 'release', 'defer', 'limit'] as const),
+    'checkpointClock',
   ]),
   key,
   contentType: shortText,
@@ -95,7 +98,7 @@ export function keysOf({ conditions, operations, reads }: Transaction): Uint8Arr
   const add = (each: Uint8Array) => keys.set(keyText(each), each);
   for (const item of conditions) add(item.key);
   for (const item of operations) {
-    if (item.type === 'append' || item.type === 'claim') continue;
+    if (item.type === 'append' || item.type === 'claim' || item.type === 'checkpointClock') continue;
     add(item.key);
     if (item.type !== 'put' && item.type !== 'delete') add(deadlineKey(item.key));
     if (mayBeClaimed(item, operations)) add(claimKey(item.key));

@@ -101,6 +101,7 @@ export class Gateway implements Store {
 
   peerConnected(peer: WorkerId): void {
     this.coordinator.peerConnected(peer);
+    this.expiry.clockCheckpoints.expedite();
     this.listings.retry();
   }
 
@@ -114,6 +115,11 @@ export class Gateway implements Store {
     this.expiry.ringChanged();
     this.listings.retry();
     this.watches.ringChanged();
+  }
+
+  /** Records the current log time in each partition that has TTLs, so that a consistent cut includes it. */
+  checkpointClocks(): void {
+    this.expiry.clockCheckpoints.writeAll();
   }
 
   tick(): void {

@@ -3,13 +3,14 @@
  * beside their keys, in their order; so nothing is remembered here but when to look again, and a new primary
  * goes on where the last one was. A partition without deadlines costs nothing.
  */
-import { dueKey, parseDueKey } from '../../core/protocol/expiry.js';
+import { clockKey, dueKey, parseDueKey } from '../../core/protocol/expiry.js';
 import type { WriteOperation, WriteOutcome } from '../../core/protocol/operation.js';
 import { jobOfClaim } from '../../core/protocol/queue.js';
 import { encodeTransaction } from '../../core/protocol/transaction.js';
 import type { TransactionOperation } from '../../core/protocol/transaction.js';
 import type { WorkerId } from '../../core/ring/ring-record.js';
 import type { Clock, LocalReplicas } from '../ports.js';
+import { ClockCheckpoints } from './clock-checkpoints.js';
 import { firstRows } from './first-rows.js';
 import { TiedKeys } from './tied-keys.js';
 
@@ -34,6 +35,7 @@ export class ExpiryKeeper {
   private readonly looked = new Set<number>();
   /** Those that pass through here on their way to the replicas. */
   readonly replicas: LocalReplicas;
+  readonly clockCheckpoints: ClockCheckpoints;
   private readonly tied: TiedKeys;
 
   constructor(
@@ -42,6 +44,7 @@ export class ExpiryKeeper {
     private readonly local: LocalReplicas,
   ) {
     this.tied = new TiedKeys(local, clock);
+    this.clockCheckpoints = new ClockCheckpoints(clock, (partition) => this.checkpointClock(partition));
     this.replicas = {
       write: (partition, epoch, operation, done) => {
         if (operation.type === 'put') return local.write(partition, epoch, operation, done);
@@ -62,10 +65,12 @@ export class ExpiryKeeper {
 
   /** Whoever becomes the primary looks once whether there are deadlines. */
   ringChanged(): void {
+    this.clockCheckpoints.expedite();
     for (const [partition, { epoch, primary }] of this.local.ring()?.partitions.entries() ?? []) {
       if (primary.id !== this.id) {
         this.led.delete(partition);
         this.lookAt.delete(partition);
+        this.clockCheckpoints.setEnabled(partition, false);
         this.tied.forget(partition);
       } else if (this.led.get(partition) !== epoch) {
         this.led.set(partition, epoch);
@@ -83,14 +88,25 @@ export class ExpiryKeeper {
 
   tick(): void {
     this.tied.tick();
+    this.clockCheckpoints.tick();
     if (this.lookAt.size === 0) return;
     const now = this.clock.now();
     for (const [partition, lookAt] of [...this.lookAt]) if (lookAt <= now) this.look(partition);
   }
 
   private written(partition: number, { transaction }: WriteOperation): void {
-    for (const { type, by } of transaction?.operations ?? [])
-      if (ending.has(type)) this.lookWithin(partition, by + patienceMs);
+    for (const { type, by } of transaction?.operations ?? []) {
+      if (!ending.has(type)) continue;
+      this.lookWithin(partition, by + patienceMs);
+      this.clockCheckpoints.setEnabled(partition, this.led.has(partition));
+    }
+  }
+
+  private checkpointClock(partition: number): void {
+    const epoch = this.led.get(partition);
+    if (epoch === undefined) return;
+    const operation = operationOf([{ ...plain, type: 'checkpointClock', key: clockKey, by: 0 }]);
+    this.local.write(partition, epoch, operation, () => undefined);
   }
 
   private lookWithin(partition: number, ms: number): void {
@@ -116,6 +132,9 @@ export class ExpiryKeeper {
       const deadlines = outcome.rows.map(({ key }) => parseDueKey(key));
       const due = deadlines.filter(({ at }) => at <= logTime);
       const next = deadlines[due.length];
+      // A TTL that was written during this read has scheduled another scan.
+      const hasDeadlines = deadlines.length > 0 || this.lookAt.has(partition);
+      this.clockCheckpoints.setEnabled(partition, hasDeadlines && this.led.has(partition));
       if (due.length > 0) return this.end(partition, epoch, due);
       if (next !== undefined) this.lookWithin(partition, next.at - logTime + patienceMs);
     });

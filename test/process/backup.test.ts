@@ -6,10 +6,13 @@ import { spawn } from 'node:child_process';
 import { mkdtemp, readdir, rm, truncate, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
+import { setTimeout as pause } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, it, jest } from '@jest/globals';
+import { partitionOf } from '../../core/ring/hash.js';
 import { BackupReader, listBackups } from '../../node/backup/backup-reader.js';
 import { FolderTarget } from '../../node/backup/folder-target.js';
 import { KeyedTarget, keysFor } from '../../node/backup/keyed-target.js';
+import { returnedRows } from '../../node/restore/returned-rows.js';
 import { ProcessCluster } from './cluster.js';
 
 jest.setTimeout(300_000);
@@ -145,4 +148,35 @@ it('brings deleted keys back, and leaves alone what was written since', async ()
     code: 3,
     said: expect.stringContaining('no backup is as old') as unknown,
   });
+});
+
+it('does not revive a key that expired after the backup of an idle partition', async () => {
+  const url = `${cluster.workerUrl(0)}/v1/kv/session`;
+  const secondsLeft = async () => {
+    const { headers } = await fetch(`${url}?expires=true`, { method: 'HEAD' });
+    return Number(headers.get('kvorum-expires-in') ?? 0);
+  };
+  const until = async (seconds: number) => {
+    while ((await secondsLeft()) > seconds) await pause(100);
+  };
+  expect((await fetch(`${url}?ttl=8`, { method: 'PUT', body: 'ada' })).ok).toBe(true);
+  await until(6);
+  const place = path.join(folder, 'idle');
+  const before = await secondsLeft();
+  expect((await kvorum('backup', '--to', place, '--controller', cluster.controller)).code).toBe(0);
+
+  const target = new KeyedTarget(new FolderTarget(place), keysFor([], { KVORUM_BACKUP_IDENTITY: keyFile }));
+  const reader = await BackupReader.open(target, (await listBackups(target))[0]?.folder ?? '', folder);
+  const restored = await reader.partition(partitionOf(Buffer.from('session'), 8));
+  const wanted = { prefix: Buffer.from('session'), passedMs: 0, ended: () => undefined };
+  // On a very slow machine the key expires before the backup is taken.
+  const [{ ttl = Infinity } = { ttl: 0 }] = returnedRows(restored, wanted);
+  restored.close();
+  await reader.close();
+  expect(ttl).toBeLessThanOrEqual(before + 0.001);
+
+  await until(0);
+  const source = ['--from', place, '--backup-identity', keyFile, '--endpoint', cluster.workerUrl(0)];
+  expect((await kvorum('restore', 'session', ...source)).code).toBe(0);
+  expect(await secondsLeft()).toBe(0);
 });

@@ -135,7 +135,7 @@ export class ScenarioCluster {
     return this.awaitWhole();
   }
 
-  private get cluster(): World {
+  get cluster(): World {
     return present(this.world);
   }
 

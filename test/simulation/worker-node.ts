@@ -188,6 +188,7 @@ export class WorkerRun implements Endpoint {
       world.restoration.heardRing(this, ring);
       this.gateway.ringChanged();
     });
+    this.worker.onBeforeCut(() => this.gateway.checkpointClocks());
     this.process.flush = () => this.flush();
   }
 

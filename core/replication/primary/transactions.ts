@@ -6,7 +6,7 @@
 import { changeOf, packChanges } from '../../protocol/entry-changes.js';
 import type { EntryChange } from '../../protocol/entry-changes.js';
 import { keyText } from '../../protocol/entry.js';
-import { deadlineKey, parseDeadline } from '../../protocol/expiry.js';
+import { clockKey, deadlineKey, parseDeadline } from '../../protocol/expiry.js';
 import type { Row, Version } from '../../protocol/operation.js';
 import { bytesOfKeyText, claimSecondsMax } from '../../protocol/queue.js';
 import { markKey } from '../../protocol/ties.js';
@@ -22,7 +22,7 @@ import { holds } from '../../rules.js';
 import type { Leader } from '../state/leader.js';
 import { newestUnapplied } from '../state/leader.js';
 import type { Replica } from '../state/replica.js';
-import { endIfDue, expireAfter, isSameVersion, keepDeadline, msLeft } from './expiring.js';
+import { endIfDue, expireAfter, isSameVersion, keepDeadline, msLeft, remove } from './expiring.js';
 import type { Moment } from './expiring.js';
 import { append, claim, isTooMuch, release, renewClaim } from './jobs.js';
 import type { JobChanges } from './jobs.js';
@@ -164,6 +164,8 @@ function perform(
       return { changes: current === null ? [] : claim(key, by, state, moment).changes };
     case 'release':
       return { changes: release(key, by, state, moment) };
+    case 'checkpointClock':
+      return { changes: [remove(clockKey)] };
   }
 }
 

@@ -152,6 +152,7 @@ const verbsOf: Record<TransactionOperation['type'], readonly Verb[]> = {
   endTied: ['delete'],
   close: ['write'],
   limit: ['write'],
+  checkpointClock: ['write'],
 };
 
 type ItemFields = 'type' | 'key' | 'contentType' | 'value' | 'by' | 'min' | 'max';
