@@ -51,7 +51,7 @@ describe('a real store', () => {
     const outputs: string[] = [];
     for (const file of pasteCode(document, toCluster)) outputs.push(await run(runnable(file)));
     expect(outputs.length).toBeGreaterThan(0);
-    if (document === 'README.md') expect(outputs[0]).toContain(`value: 'hello'`);
+    if (document === 'README.md') expect(outputs[0]).toContain(`value: 'ada'`);
   });
 
   it('tells a watch each change once, at whichever byte an answer breaks off', async () => {
