@@ -8,7 +8,7 @@ import type { ReplicaMachine } from '../core/replication/replica-machine.js';
 import type { Table } from './ports.js';
 
 const jobsAtOnce = 256;
-/** Keys read from the end of a queue. More than one, because clients can also store keys of their own there. */
+/** Number of keys read from the end of a queue. Clients can also store keys other than jobs there. */
 const tailKeys = 64;
 const claimsAtOnce = 1_024;
 /** Of a queue whose first jobs are all in hand, in one turn of the event loop. */

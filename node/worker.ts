@@ -113,7 +113,7 @@ export class Worker implements WorkerInbox, LocalReplicas {
     this.onRing = listener;
   }
 
-  /** Sets a listener that runs just before writes are paused for a consistent cut. The cut includes its writes. */
+  /** Sets a listener that runs just before a consistent cut is taken. The cut includes its writes. */
   onBeforeCut(listener: () => void): void {
     this.beforeCut = listener;
   }

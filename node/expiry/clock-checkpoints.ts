@@ -3,7 +3,7 @@
  *
  * Expiry times are expressed in log time (`core/replication/state/log-time.ts`), which is stored only in log
  * entries. A replica that restarts, receives a snapshot or is restored from a backup resumes the clock at the
- * latest entry. Without checkpoints, that would extend every TTL by the time since the partition's last write.
+ * latest entry. Without checkpoints, that would extend every TTL by the partition's idle time.
  */
 import type { Clock } from '../ports.js';
 

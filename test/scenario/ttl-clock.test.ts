@@ -25,7 +25,14 @@ function transact(operations: Partial<TransactionOperation>[], reads: Uint8Array
     reads,
   });
   const precondition = { type: 'none', versions: null } as const;
-  const write = { type: 'transaction', key, value, contentType: '', precondition, idempotencyKey: '' } as const;
+  const write = {
+    type: 'transaction',
+    key,
+    value,
+    contentType: '',
+    precondition,
+    idempotencyKey: '',
+  } as const;
   const outcomes: WriteOutcome[] = [];
   const worker = present(scenario.cluster.nodes.find((node) => node.run !== null)?.run);
   worker.process.enter(() => worker.gateway.write(write, (outcome) => outcomes.push(outcome)));
@@ -48,9 +55,24 @@ const timers = {
 
 const eachWorker = (commands: (n: number) => string[]) => [1, 2, 3].flatMap(commands);
 const restarts: [title: string, workers: number, commands: string[], maxDelayMs: number][] = [
-  ['a graceful rolling restart', 3, eachWorker((n) => [`leave ${n}`, 'run 1000', `crash ${n}`, `start ${n}`, 'whole']), 3_000],
-  ['a crash of each worker in turn', 3, eachWorker((n) => [`crash ${n}`, 'run 2000', `start ${n}`, 'whole']), 3_000],
-  ['the loss of each disk in turn', 3, eachWorker((n) => [`wipe ${n}`, `start ${n}`, 'run 500', 'whole']), 3_000],
+  [
+    'a graceful rolling restart',
+    3,
+    eachWorker((n) => [`leave ${n}`, 'run 1000', `crash ${n}`, `start ${n}`, 'whole']),
+    3_000,
+  ],
+  [
+    'a crash of each worker in turn',
+    3,
+    eachWorker((n) => [`crash ${n}`, 'run 2000', `start ${n}`, 'whole']),
+    3_000,
+  ],
+  [
+    'the loss of each disk in turn',
+    3,
+    eachWorker((n) => [`wipe ${n}`, `start ${n}`, 'run 500', 'whole']),
+    3_000,
+  ],
   ['a power loss of all workers', 3, ['power 1 2 3', 'start 1 2 3', 'whole'], 7_000],
   ['a restart of the only worker', 1, ['crash 1', 'start 1', 'whole'], 7_000],
 ];

@@ -120,18 +120,8 @@ function perform(
     }
     case 'limit':
       return { changes: limit(operation, state, before, moment) };
-    case 'expire': {
-      const isWritten = writtenBefore(key, before) !== undefined;
-      const heldMs = Math.min(by, claimSecondsMax * 1_000);
-      const claimed = isWritten ? null : renewClaim(key, heldMs, current, state, moment);
-      if (claimed !== null) return { changes: claimed, number: heldMs };
-      const version = isWritten ? moment.version : current?.version;
-      const hidden = state.of(deadlineKey(key));
-      const isEnding = isClosed(current, hidden);
-      if (version === undefined || (isEnding && !isWritten)) return 'condition';
-      if (isEnding) state.holdIfTied(key, current, parseDeadline(hidden?.value ?? noValue).at);
-      return { changes: expireAfter(key, by, version, hidden, moment) };
-    }
+    case 'expire':
+      return setTtl(operation, state, before, moment);
     case 'keep':
     case 'left': {
       const hidden = state.of(deadlineKey(key));
@@ -167,6 +157,26 @@ function perform(
     case 'checkpointClock':
       return { changes: [remove(clockKey)] };
   }
+}
+
+/** Sets the TTL of a key, or extends the claim if the key is a claimed job. */
+function setTtl(
+  { key, by }: TransactionOperation,
+  state: CurrentState,
+  before: readonly Change[],
+  moment: Moment,
+): Performed | 'condition' {
+  const current = state.of(key);
+  const isWritten = writtenBefore(key, before) !== undefined;
+  const heldMs = Math.min(by, claimSecondsMax * 1_000);
+  const claimed = isWritten ? null : renewClaim(key, heldMs, current, state, moment);
+  if (claimed !== null) return { changes: claimed, number: heldMs };
+  const version = isWritten ? moment.version : current?.version;
+  const hidden = state.of(deadlineKey(key));
+  const isEnding = isClosed(current, hidden);
+  if (version === undefined || (isEnding && !isWritten)) return 'condition';
+  if (isEnding) state.holdIfTied(key, current, parseDeadline(hidden?.value ?? noValue).at);
+  return { changes: expireAfter(key, by, version, hidden, moment) };
 }
 
 /** Only what is made now gets a time: a number that others count on keeps the one that it has. */

@@ -15,7 +15,7 @@ export class QueueTails {
     return this.numbers.get(queue);
   }
 
-  /** Empties the cache if it is full. Call before loading the queues of a request, so that all of them stay. */
+  /** Empties the cache if it is full. Call this before loading a request's queues, so that they all stay. */
   evictIfFull(): void {
     if (this.numbers.size >= maxQueues) this.numbers.clear();
   }

@@ -14,7 +14,7 @@ export class OneWorker {
   readonly ends: Version[];
   now = 0;
   /** Number of times that a feed was started without a position. */
-  begun = 0;
+  feedStarts = 0;
   readonly hub: WatchHub;
   private readonly deferred: (() => void)[] = [];
   private readonly waiting: (() => void)[] = [];
@@ -40,7 +40,7 @@ export class OneWorker {
 
   private read(partition: number, after: Version | null): ChangesOutcome {
     const through = this.ends[partition] ?? { epoch: 0, seq: 0 };
-    if (after === null) this.begun += 1;
+    if (after === null) this.feedStarts += 1;
     if (after !== null && after.epoch < through.epoch) return { type: 'gone' };
     const entries = this.logs[partition]?.filter(({ seq }) => after !== null && seq > after.seq) ?? [];
     return { type: 'found', entries, through };

@@ -105,7 +105,8 @@ function countWrongWatchers(steps: readonly Step[]): number {
     for (const watcher of watchers) watcher.proceed();
     worker.turns(300);
   }
-  const byPartition = (keys: string[]) => partitions.flatMap((n) => keys.filter((key) => key.startsWith(`${n}/`)));
+  const byPartition = (keys: string[]) =>
+    partitions.flatMap((n) => keys.filter((key) => key.startsWith(`${n}/`)));
   return watchers.filter(({ keys }) => byPartition(keys).join() !== byPartition(written).join()).length;
 }
 

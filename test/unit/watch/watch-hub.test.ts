@@ -72,11 +72,11 @@ it('one who polls goes on with the feed that is there, which ends once nobody co
     watch.stop();
   };
   for (let polls = 0; polls < 5; polls += 1) poll();
-  expect(worker.begun).toBe(1);
+  expect(worker.feedStarts).toBe(1);
   worker.now += 6_000;
   worker.hub.tick();
   poll();
-  expect(worker.begun).toBe(2);
+  expect(worker.feedStarts).toBe(2);
 });
 
 it.each([
