@@ -41,6 +41,18 @@ const algorithms = [
 const toleranceSeconds = 10;
 const accountSubject = /^system:serviceaccount:([-a-z\d]{1,63}):([-.a-z\d]{1,253})$/;
 
+const isString = (value: unknown) => typeof value === 'string';
+const isAudience = (value: unknown) => isString(value) || (Array.isArray(value) && value.every(isString));
+/** The types of the registered claims (RFC 7519, section 4.1). */
+const claimTypes: readonly [name: string, isValid: (value: unknown) => boolean, expected: string][] = [
+  ['iss', isString, 'a string'],
+  ['sub', isString, 'a string'],
+  ['aud', isAudience, 'a string or an array of strings'],
+  ['exp', Number.isFinite, 'a number'],
+  ['nbf', Number.isFinite, 'a number'],
+  ['iat', Number.isFinite, 'a number'],
+];
+
 interface KnownIssuer extends TokenIssuer {
   keySet: LocalJWKSet;
 }
@@ -67,7 +79,11 @@ export class SignedTokens {
     return this.keys.has(key);
   }
 
-  /** Looks at what a token says of itself, which costs little and proves nothing. @throws TokenRefused */
+  /**
+   * Rejects a token whose header or claims rule it out. This is cheap, and does not check the signature.
+   *
+   * @throws {@link TokenRefused}
+   */
   expect(token: string, wallMs: number): void {
     const { header, payload } = read(token);
     const issuer = this.issuers.get(payload.iss ?? '');
@@ -107,14 +123,24 @@ export class SignedTokens {
         key: nameOf(issuer, keyOf(issuer, protectedHeader.kid) ?? {}),
       };
     } catch (error) {
-      if (error instanceof errors.JOSEError)
-        throw new TokenRefused(`The token is not good: ${error.message}.`, { cause: error });
-      throw error;
+      if (error instanceof TokenRefused) throw error;
+      // jose reports a malformed or too short public key with a TypeError or a DOMException.
+      const reason = error instanceof errors.JOSEError ? error.message : 'its signing key is unusable';
+      throw new TokenRefused(`The token is invalid: ${reason}.`, { cause: error });
     }
   }
 }
 
+/** Decodes a token and checks the types of its registered claims, which jose's decoder only declares. */
 function read(token: string) {
+  const { header, payload } = decode(token);
+  for (const [name, isValid, expected] of claimTypes)
+    if (payload[name] !== undefined && !isValid(payload[name]))
+      throw new TokenRefused(`The '${name}' claim of the token must be ${expected}.`);
+  return { header, payload };
+}
+
+function decode(token: string) {
   try {
     return { header: decodeProtectedHeader(token), payload: decodeJwt(token) };
   } catch (error) {

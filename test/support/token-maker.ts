@@ -39,4 +39,12 @@ export class TokenMaker {
       .setProtectedHeader({ alg: 'ES256', kid: this.kid, ...header })
       .sign(this.secret);
   }
+
+  /** Signs a header and claims given as JSON text, without validating either. */
+  async signText(header: string, claims: string): Promise<string> {
+    const input = [header, claims].map((part) => Buffer.from(part).toString('base64url')).join('.');
+    const algorithm = { name: 'ECDSA', hash: 'SHA-256' };
+    const signature = await crypto.subtle.sign(algorithm, this.secret, Buffer.from(input));
+    return `${input}.${Buffer.from(signature).toString('base64url')}`;
+  }
 }

@@ -1,8 +1,9 @@
 /** Tokens that somebody else has signed: what is taken, and every trick that is not. */
 import { createHmac } from 'node:crypto';
 import { beforeAll, describe, expect, it } from '@jest/globals';
-import { SignedTokens } from '../../../platform/access/signed-tokens.js';
+import { SignedTokens, TokenRefused } from '../../../platform/access/signed-tokens.js';
 import { isMeant } from '../../../platform/access/subject.js';
+import { failedMutations } from '../../support/json-mutations.js';
 import { TokenMaker } from '../../support/token-maker.js';
 
 const now = Date.now();
@@ -72,6 +73,47 @@ describe('is not taken', () => {
     ['of no ServiceAccount', () => maker.token('shop/cart', { sub: 'kube-admin' }), 'no ServiceAccount'],
   ])('a token %s', async (_what, make, reason) => {
     await expect(verified(await make())).rejects.toThrow(reason);
+  });
+});
+
+describe('a token with fields of the wrong type', () => {
+  const header = { alg: 'ES256', kid: 'k1', typ: 'JWT' };
+  const claims = () => ({
+    ...{ iss: maker.issuer, sub: 'system:serviceaccount:shop:cart', aud: ['kvorum'], jti: 'a' },
+    ...{ exp: seconds + 600, nbf: seconds, iat: seconds },
+  });
+  const isAccepted = (token: string) =>
+    verified(token).then(
+      () => true,
+      (error: unknown) => {
+        if (error instanceof TokenRefused) return false;
+        throw error;
+      },
+    );
+  const check = async (headerText: string, claimsText: string) => {
+    const token = await maker.signText(headerText, claimsText);
+    await isAccepted(token);
+    expect(await isAccepted(`${token.slice(0, token.lastIndexOf('.'))}.AAAA`)).toBe(false);
+  };
+
+  it.each([
+    ['exp', '{"toString":0}'],
+    ['exp', '1e999'],
+    ['nbf', '{"toString":0}'],
+    ['sub', '["system:serviceaccount:shop:cart"]'],
+    ['aud', '["kvorum",1]'],
+  ])('is rejected before its signature is checked: %s = %s', async (name, value) => {
+    const text = JSON.stringify({ ...claims(), [name]: '?' }).replace('"?"', value);
+    const token = await maker.signText(JSON.stringify(header), text);
+    expect(() => tokens.expect(token, now)).toThrow(`The '${name}' claim of the token must be`);
+  });
+
+  it('never causes an unexpected exception, and is never accepted without a signature', async () => {
+    const [headerText, claimsText] = [JSON.stringify(header), JSON.stringify(claims())];
+    expect(await isAccepted(await maker.signText(headerText, claimsText))).toBe(true);
+    expect(await failedMutations(claims(), (text) => check(headerText, text))).toEqual([]);
+    const fullHeader = { ...header, crit: ['b64'], b64: true, jwk: {} };
+    expect(await failedMutations(fullHeader, (text) => check(text, claimsText))).toEqual([]);
   });
 });
 
