@@ -257,7 +257,7 @@ async function serve(
   const peerPort = await listener.listen({ host, port: values.peerPort });
   const port = await listenOn(api.server, host, values.port);
   if (values.opsPort > 0) {
-    await listenOn(createOpsServer({ probes: workerProbes(shown), metrics, logger }), host, values.opsPort);
+    await listenOn(createOpsServer({ probes: workerProbes(shown), metrics }, api.faults), host, values.opsPort);
   }
   worker.start();
   ticks.start();

@@ -24,6 +24,7 @@ import {
   send,
 } from '../platform/http/probe-routes.js';
 import { problemReply } from '../platform/http/reply.js';
+import { RequestFaults } from '../platform/http/request-faults.js';
 import type { Doors } from '../platform/http/browser-guard.js';
 import { BrowserGuard } from '../platform/http/browser-guard.js';
 import { pageRoutes } from './page/page-routes.js';
@@ -108,13 +109,13 @@ function createApp(options: StatusServerOptions): Express {
   });
   if (backups !== undefined) addBackupRoutes(app, backups);
   const probes = { live: () => null, started: () => null, ready: () => source.notReady() };
-  addProbeRoutes(app, { probes, metrics, logger });
+  addProbeRoutes(app, { probes, metrics });
   app.use(
     pageRoutes(viewers, (response) =>
       send(response, problemReply('unavailable', 'There are too many viewers: one has to close the page.')),
     ),
   );
   refuseOtherMethods(app, '/');
-  answerUnknown(app, logger, paths);
+  answerUnknown(app, new RequestFaults(logger, metrics), paths);
   return app;
 }

@@ -68,14 +68,17 @@ export async function refuseToStart(logger: Logger, reason: string, mayPass = fa
   process.exit(mayPass && process.send !== undefined ? failureExitCode : configurationExitCode);
 }
 
-/** Whatever is thrown and caught nowhere ends the process: its state cannot be trusted any more. */
+/** Terminates the process on any uncaught exception or rejection, since its state can no longer be trusted. */
 export function endOnFailure(logger: Logger): void {
-  const end = (error: unknown) => {
-    logger.error('the process fails', describeFailure(error));
-    process.exit(failureExitCode);
-  };
+  const end = (error: unknown) => failProcess(logger, error);
   process.on('uncaughtException', end);
   process.on('unhandledRejection', end);
+}
+
+/** Logs the error and exits with {@link failureExitCode}. */
+export function failProcess(logger: Logger, error: unknown): never {
+  logger.error('the process fails', describeFailure(error));
+  process.exit(failureExitCode);
 }
 
 export function describeFailure(error: unknown): Record<string, unknown> {

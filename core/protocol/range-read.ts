@@ -83,6 +83,7 @@ export function cutPart(part: RangePart, limit: number, bytesMax: number, isReve
 
 /** A place in a range: a key may have a byte more behind it. */
 export const placeBytesMax = 1_025;
+export const delimiterBytesMax = 255;
 const place = bytes(placeBytesMax);
 const partitionsMax = 65_536;
 const rowsMax = 65_536;
@@ -100,7 +101,7 @@ export const rangeQuestionCodec = struct({
   consistency,
   /** What all keys begin with, and what ends a level after that; no levels if it is empty. */
   prefix: place,
-  delimiter: bytes(255),
+  delimiter: bytes(delimiterBytesMax),
 });
 export type RangeQuestion = Decoded<typeof rangeQuestionCodec>;
 

@@ -8,6 +8,7 @@ import type { Clock } from '../../platform/time/clock.js';
 import { BrowserGuard } from '../../platform/http/browser-guard.js';
 import { LocalDoor } from '../../platform/http/pod-door.js';
 import type { Probes } from '../../platform/http/probe-routes.js';
+import { RequestFaults } from '../../platform/http/request-faults.js';
 import type { Doors } from '../../platform/http/browser-guard.js';
 import type { Logger } from '../../platform/logger.js';
 import type { Metrics } from '../../platform/metrics/metrics.js';
@@ -15,6 +16,7 @@ import type { Gate } from './access/gate.js';
 import { ApiMetrics } from './api-metrics.js';
 import { dataRoutes, ServedRoutes } from './data-routes.js';
 import type { DataRoute } from './data-routes.js';
+import { failStopStore } from './fail-stop-store.js';
 import { requestMetrics } from '../metrics/worker-metrics.js';
 import { defaultBounds } from './http/bounds.js';
 import type { HttpBounds } from './http/bounds.js';
@@ -52,6 +54,8 @@ export interface ApiOptions extends Doors {
 export interface Api {
   /** Not listening yet. */
   server: Server;
+  /** Shared with the other HTTP servers of the process. */
+  faults: RequestFaults;
   /** From now on every answer asks its client to connect elsewhere; requests are still served. */
   leave(): void;
   /**
@@ -70,7 +74,9 @@ export interface Api {
 const crowdedToldMs = 60_000;
 
 export function createApi(options: ApiOptions): Api {
-  const { store, limits, clock, logger, metrics, latency, gate = null } = options;
+  const { limits, clock, logger, metrics, latency, gate = null } = options;
+  const faults = new RequestFaults(logger, metrics);
+  const store = failStopStore(options.store, (error) => faults.fatal(error));
   const { tls = new ClientTls('none', null, null), door = new LocalDoor(false) } = options;
   const guard = new BrowserGuard(options);
   const bounds = { ...defaultBounds, ...options.bounds };
@@ -87,13 +93,14 @@ export function createApi(options: ApiOptions): Api {
       latency,
     }),
     refused: (method, status) => requests.counted(method, status),
-    others: createViewsApp({ ...options, guard, gate, door, keyBytesMax: limits.keyBytesMax }),
+    others: createViewsApp({ ...options, store, faults, guard, gate, door, keyBytesMax: limits.keyBytesMax }),
     clock,
     bounds,
     guard,
     gate,
     tls,
     door,
+    faults,
     failed: (request) => {
       latency.failed(clock.wall());
       failures.tell(request);
@@ -113,6 +120,7 @@ export function createApi(options: ApiOptions): Api {
   ]);
   return {
     server: http.server,
+    faults,
     leave: () => http.leave(),
     recheck: () => http.recheck(),
     close: (timeoutMs) => http.close(timeoutMs),

@@ -14,7 +14,7 @@ export interface TagCondition {
 
 /** The wire between workers carries no more. */
 const tagsMax = 256;
-const listItem = /\s*(?:(W\/)?"([\x21\x23-\x7e\x80-\xff]*)")?\s*(?:,|$)/y;
+const listItem = /\s*(?:(W\/)?"([\x21\x23-\x7e\x80-\xff]*)"\s*)?(?:,|$)/y;
 
 export function formatVersion(version: Version): string {
   return `${version.epoch}-${version.seq}`;

@@ -7,18 +7,19 @@ import type { Server } from 'node:http';
 import express from 'express';
 import { addProbeRoutes, answerUnknown } from '../../platform/http/probe-routes.js';
 import type { ProbeOptions } from '../../platform/http/probe-routes.js';
+import type { RequestFaults } from '../../platform/http/request-faults.js';
 
 const connectionsMax = 256;
 /** Its requests have no bodies. */
 const requestTimeoutMs = 5_000;
 
 /** Not listening yet. */
-export function createOpsServer(options: ProbeOptions): Server {
+export function createOpsServer(options: ProbeOptions, faults: RequestFaults): Server {
   const app = express();
   app.disable('x-powered-by');
   app.disable('etag');
   addProbeRoutes(app, options);
-  answerUnknown(app, options.logger);
+  answerUnknown(app, faults);
   const server = createServer({ requestTimeout: requestTimeoutMs }, app);
   server.headersTimeout = requestTimeoutMs;
   server.maxConnections = connectionsMax;

@@ -8,7 +8,7 @@ import { KvorumError } from '../../core/errors.js';
 import type { Limits } from '../../core/limits.js';
 import type { BrowserGuard } from '../../platform/http/browser-guard.js';
 import type { LocalDoor } from '../../platform/http/pod-door.js';
-import type { Logger } from '../../platform/logger.js';
+import type { RequestFaults } from '../../platform/http/request-faults.js';
 import type { Metrics } from '../../platform/metrics/metrics.js';
 import { everybody, localPerson } from './access/gate.js';
 import type { Gate, Identity } from './access/gate.js';
@@ -34,7 +34,7 @@ export interface ViewsOptions {
   probes: Probes;
   metrics: Metrics;
   keyBytesMax: number;
-  logger: Logger;
+  faults: RequestFaults;
   guard: BrowserGuard;
   store: Store;
   limits: Limits;
@@ -90,7 +90,7 @@ export function createViewsApp(options: ViewsOptions): Express {
   addImportRoute(app, options);
   addRoutes(app, options);
   addDataBrowser(app, options.livePage ?? null);
-  answerUnknown(app, options.logger, Object.keys(openApiDocument.paths));
+  answerUnknown(app, options.faults, Object.keys(openApiDocument.paths));
   return app;
 }
 

@@ -3,12 +3,12 @@ import type { ErrorRequestHandler, Express, Request, Response } from 'express';
 import { KvorumError } from '../../core/errors.js';
 import { isLoopback, preflightFields, visitOf } from './browser-guard.js';
 import type { BrowserGuard } from './browser-guard.js';
-import type { Logger } from '../logger.js';
 import type { Metrics } from '../metrics/metrics.js';
 import { randomId } from '../random.js';
 import { readableJson } from './readable-json.js';
 import { errorReply, problemReply, requestIdField } from './reply.js';
 import type { Reply } from './reply.js';
+import type { RequestFaults } from './request-faults.js';
 
 /** Each answers null if all is well, or else what is missing. */
 export interface Probes {
@@ -20,7 +20,6 @@ export interface Probes {
 export interface ProbeOptions {
   probes: Probes;
   metrics: Metrics;
-  logger: Logger;
 }
 
 export function addProbeRoutes(app: Express, { probes, metrics }: ProbeOptions): void {
@@ -48,12 +47,12 @@ export function answerPages(app: Express, guard: BrowserGuard): void {
 }
 
 /** After all routes. `links`: what there is, for whoever has lost the way. */
-export function answerUnknown(app: Express, logger: Logger, links: readonly string[] = []): void {
+export function answerUnknown(app: Express, faults: RequestFaults, links: readonly string[] = []): void {
   app.use(({ path }, response) => {
     const others = links.length === 0 ? '' : ` There is: ${links.join(' ')}`;
     send(response, problemReply('unknown-path', `There is nothing at ${path.slice(0, 200)}.${others}`));
   });
-  app.use(failureHandler(logger));
+  app.use(failureHandler(faults));
 }
 
 /** GET and HEAD; any other method is told what is allowed. */
@@ -97,19 +96,21 @@ function setFields(response: Response, fields: readonly string[]): void {
     response.setHeader(fields[at] ?? '', fields[at + 1] ?? '');
 }
 
-function failureHandler(logger: Logger): ErrorRequestHandler {
-  // Express tells an error handler by its four parameters.
+function failureHandler(faults: RequestFaults): ErrorRequestHandler {
+  // Express recognizes an error handler by its four parameters.
   return (error: unknown, request, response, _next) => {
     if (isRefusal(error)) {
       send(response, problemReply('malformed-request', 'The request cannot be understood.'));
       return;
     }
-    if (!(error instanceof KvorumError)) {
-      const requestId = response.get(requestIdField) ?? randomId();
-      response.setHeader(requestIdField, requestId);
-      logger.error('request failed', { requestId, path: request.path, reason: String(error) });
+    const requestId = response.get(requestIdField) ?? randomId();
+    const failure = faults.contain(error, { requestId, method: request.method });
+    if (response.headersSent) {
+      response.destroy();
+      return;
     }
-    send(response, errorReply(error));
+    if (failure !== error) response.setHeader(requestIdField, requestId);
+    send(response, errorReply(failure));
   };
 }
 

@@ -23,6 +23,11 @@ export const processMetrics = {
     'Turns of the main thread that ended with something to write or to send. What one turn does shares its price: ' +
       'under load there are fewer of them than requests.',
   ),
+  requestExceptions: counter(
+    'kvorum_request_exceptions_total',
+    'HTTP requests that failed because of an unexpected exception. The process continues and logs the stack trace. ' +
+      'Any increase indicates a bug.',
+  ),
   logged: counter(
     'kvorum_messages_logged_total',
     'Lines in the log by level, whether or not the level is shown. Errors are worth a look each.',

@@ -51,8 +51,8 @@ export class KnownClients {
   private readonly proofs = new Map<string, Promise<void>>();
   /** By whom they are for: a ServiceAccount has many tokens, and one limit. */
   private readonly allowances = new Map<string, Allowance>();
-  /** Why a token is no good. */
-  private readonly refused = new Map<string, string>();
+  /** The error with which the verification of a token failed, by the hash of the token. */
+  private readonly refused = new Map<string, unknown>();
   private readonly turns = new ProofTurns();
   /** Exact to a second, so that no request asks a clock. */
   private now: number;
@@ -105,8 +105,7 @@ export class KnownClients {
     const signed = known?.signed ?? last?.signed ?? null;
     if (signed !== null && signed.endsAt > this.now && this.tokens.isValid(signed))
       return this.remember(hash, this.bySignature(signed));
-    const reason = this.refused.get(hash);
-    if (reason !== undefined) throw this.unknown(reason);
+    if (this.refused.has(hash)) this.reject(this.refused.get(hash));
     throw new NotProvedYet(this.prove(hash, token, address));
   }
 
@@ -120,7 +119,12 @@ export class KnownClients {
     return client;
   }
 
-  /** Throws `KvorumError` if the token cannot be good, or if too many are new. */
+  /**
+   * Starts verifying the signature of a token. The promise never rejects, because a request may not await it:
+   * a failure is stored, and thrown by the next call of {@link identify} with that token.
+   *
+   * @throws `KvorumError` if the token is invalid regardless of its signature, or too many tokens are new.
+   */
   private prove(hash: string, token: string, address: string): Promise<void> {
     const underWay = this.proofs.get(hash);
     if (underWay !== undefined) return underWay;
@@ -128,30 +132,28 @@ export class KnownClients {
     try {
       this.tokens.expect(token, this.now);
     } catch (error) {
-      if (error instanceof TokenRefused) throw this.unknown(error.message);
-      throw error;
+      this.reject(error);
     }
     this.turns.take(address);
     const proof = this.tokens
       .verify(token, this.now)
-      .then(
-        (signed) => {
-          // Its key may have been taken away meanwhile.
-          if (this.tokens.isValid(signed)) this.remember(hash, this.bySignature(signed));
-        },
-        (error: unknown) => {
-          this.turns.failed(address);
-          this.refuse(hash, error);
-        },
-      )
+      .then((signed) => {
+        // The signing key may have been removed in the meantime.
+        if (this.tokens.isValid(signed)) this.remember(hash, this.bySignature(signed));
+      })
+      .catch((error: unknown) => {
+        this.turns.failed(address);
+        if (this.refused.size >= refusedMax) this.refused.clear();
+        this.refused.set(hash, error);
+      })
       .finally(() => this.proofs.delete(hash));
     this.proofs.set(hash, proof);
     return proof;
   }
 
-  private refuse(hash: string, error: unknown): void {
-    if (this.refused.size >= refusedMax) this.refused.clear();
-    this.refused.set(hash, error instanceof TokenRefused ? error.message : 'The token cannot be checked.');
+  /** Throws `unauthenticated` for an invalid token, and any other error unchanged. */
+  private reject(error: unknown): never {
+    throw error instanceof TokenRefused ? this.unknown(error.message) : error;
   }
 
   private second(): void {

@@ -2,6 +2,7 @@
 import type { Socket } from 'node:net';
 import type { BrowserGuard } from '../../../platform/http/browser-guard.js';
 import type { LocalDoor } from '../../../platform/http/pod-door.js';
+import type { RequestFaults } from '../../../platform/http/request-faults.js';
 import type { Gate } from '../access/gate.js';
 import type { ServedRoutes } from '../data-routes.js';
 import type { FailedRequest } from '../request-identity.js';
@@ -22,6 +23,7 @@ export interface ConnectionContext<Connection> {
   gate: Gate | null;
   tls: ClientTls;
   door: LocalDoor;
+  faults: RequestFaults;
   waiting: WaitingReplies;
   streams: StreamCount;
   now(): number;

@@ -27,7 +27,7 @@ import { BodyIntake } from './body-intake.js';
 import { tlsRecord } from './client-tls.js';
 import type { ConnectionContext } from './connection-context.js';
 import { CurrentRequest } from './current-request.js';
-import { asRefusal, headTooLarge, looksMalformed, notHttp, parseHead } from './parse-head.js';
+import { headTooLarge, looksMalformed, notHttp, parseHead } from './parse-head.js';
 import { ReplyStream } from './reply-stream.js';
 import type { RequestHead } from './request-head.js';
 
@@ -181,6 +181,8 @@ export class Connection {
         else if (this.state === 'body') progressed = this.readBody();
         else progressed = false;
       }
+    } catch (error) {
+      this.request.abort(error);
     } finally {
       this.isAdvancing = false;
     }
@@ -210,7 +212,7 @@ export class Connection {
       this.isVersion11 = parsed.isVersion11;
       return this.route(parsed.head, parsed.isKept, end + headEnd.length);
     } catch (error) {
-      this.refuse(asRefusal(error));
+      this.refuse(this.request.errorOf(error));
       return false;
     }
   }
@@ -245,8 +247,8 @@ export class Connection {
       }
     } catch (error) {
       // The body that follows is not read, so nothing after it can be.
-      if (hasBody) this.refuse(asRefusal(error));
-      else this.reply(this.request.refusal(asRefusal(error)));
+      if (hasBody) this.refuse(this.request.errorOf(error));
+      else this.reply(this.request.refusal(this.request.errorOf(error)));
       return true;
     }
     if (value !== null) this.perform(served, value);
@@ -275,7 +277,7 @@ export class Connection {
       const gainedMs = (taken * 1_000) / bodyBytesPerSecondMin;
       this.deadline = Math.min(this.context.now() + bodyMs, this.deadline + gainedMs);
     } catch (error) {
-      this.refuse(asRefusal(error));
+      this.refuse(this.request.errorOf(error));
       return false;
     }
     const value = body.take();

@@ -4,7 +4,7 @@
  */
 import type { Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
-import type { KvorumError } from '../../../core/errors.js';
+import { KvorumError } from '../../../core/errors.js';
 import { isLoopback } from '../../../platform/http/browser-guard.js';
 import { randomId } from '../../../platform/random.js';
 import { errorReply, requestIdField } from '../../../platform/http/reply.js';
@@ -17,10 +17,9 @@ import type { Client } from '../endpoint.js';
 import type { SplitTarget } from '../key-path.js';
 import { usableRequestId } from '../request-identity.js';
 import type { ConnectionContext } from './connection-context.js';
-import { asRefusal } from './parse-head.js';
 import type { RequestHead } from './request-head.js';
 
-type Context = Pick<ConnectionContext<never>, 'gate' | 'guard' | 'tls' | 'door' | 'failed' | 'refused'>;
+type Context = Pick<ConnectionContext<never>, 'gate' | 'guard' | 'tls' | 'door' | 'faults' | 'failed' | 'refused'>;
 
 export class CurrentRequest implements Visit {
   method = '';
@@ -109,7 +108,9 @@ export class CurrentRequest implements Visit {
     this.bodyBytes = body.length;
     if (this.proof !== null) {
       const asked = call;
-      void this.proof.then(() => this.performProved(served, asked, body, respond, client));
+      this.proof
+        .then(() => this.performProved(served, asked, body, respond, client))
+        .catch((error: unknown) => this.abort(error));
       return;
     }
     this.call = null;
@@ -119,12 +120,17 @@ export class CurrentRequest implements Visit {
         call = endpoint.complete(call, body);
         this.context.gate?.check(this, call);
       } catch (error) {
-        return respond(this.refusal(asRefusal(error)));
+        return respond(this.refusal(this.errorOf(error)));
       }
     }
     // It is needed as long as the answer lasts: rights can be lost, and rules come into force.
     this.call = call;
-    endpoint.perform(this.method, call, body, respond, client);
+    try {
+      endpoint.perform(this.method, call, body, respond, client);
+    } catch (error) {
+      if (error instanceof KvorumError) respond(this.refusal(error));
+      else this.abort(error);
+    }
   }
 
   /** It is known by now who the client is. */
@@ -139,7 +145,7 @@ export class CurrentRequest implements Visit {
       this.proof = this.proofFor(call);
     } catch (error) {
       this.call = null;
-      return respond(this.refusal(asRefusal(error)));
+      return respond(this.refusal(this.errorOf(error)));
     }
     this.perform(served, body, respond, client);
   }
@@ -152,10 +158,24 @@ export class CurrentRequest implements Visit {
       this.context.gate?.check(this, this.call);
       return null;
     } catch (error) {
-      const refusal = asRefusal(error);
+      const refusal = this.errorOf(error);
       // It has been asked for before.
       return refusal.code === 'limit-reached' ? null : refusal;
     }
+  }
+
+  /** Returns the error to send for an exception. Unexpected exceptions are logged and counted. */
+  errorOf(error: unknown): KvorumError {
+    return this.context.faults.contain(error, { requestId: this.requestId, method: this.method });
+  }
+
+  /**
+   * Reports an exception and closes the connection without a response. Used once a response may already be
+   * partly written or may still arrive from the store.
+   */
+  abort(error: unknown): void {
+    this.errorOf(error);
+    this.socket.destroy();
   }
 
   refusal(error: KvorumError): Reply {

@@ -1,11 +1,13 @@
 /** Connections whose clients have begun to speak TLS, until it is their turn to have an answer. */
 import type { Socket } from 'node:net';
+import type { RequestFaults } from '../../../platform/http/request-faults.js';
 import { HandshakeTurns } from '../../../platform/tls/handshake-turns.js';
 import { SecuredSocket } from '../../../platform/tls/secured-socket.js';
 import type { ClientTls } from './client-tls.js';
 
 export interface HandshakesOptions {
   tls: ClientTls;
+  faults: RequestFaults;
   /** From its turn on. */
   withinMs: number;
   /** What is read from it is what the client means. */
@@ -52,11 +54,16 @@ export class Handshakes {
   }
 
   private answer(socket: Socket): void {
-    const { tls, withinMs, begun } = this.options;
+    const { tls, faults, withinMs, begun } = this.options;
     const { context } = tls;
     const secretOf = (identity: string) => tls.secretOf(identity);
-    if (context === null) socket.destroy();
-    else begun(new SecuredSocket(socket, { context, secretOf, withinMs }));
+    try {
+      if (context === null) socket.destroy();
+      else begun(new SecuredSocket(socket, { context, secretOf, withinMs }));
+    } catch (error) {
+      faults.contain(error);
+      socket.destroy();
+    }
   }
 
   end(): void {

@@ -118,9 +118,3 @@ export function headTooLarge(unread: Buffer, headBytesMax: number): KvorumError 
   const detail = `Request line and header fields together are at most ${headBytesMax} bytes.`;
   return new KvorumError(isTarget ? 'target-too-long' : 'headers-too-large', detail);
 }
-
-/** Anything else that is thrown is a failure of the program, and must not be taken for the client's. */
-export function asRefusal(error: unknown): KvorumError {
-  if (error instanceof KvorumError) return error;
-  throw error;
-}

@@ -9,6 +9,7 @@ import type { Server, Socket } from 'node:net';
 import { KvorumError } from '../../../core/errors.js';
 import type { BrowserGuard } from '../../../platform/http/browser-guard.js';
 import type { LocalDoor } from '../../../platform/http/pod-door.js';
+import type { RequestFaults } from '../../../platform/http/request-faults.js';
 import { startAlignedTimer } from '../../../platform/time/aligned-timer.js';
 import type { Clock } from '../../../platform/time/clock.js';
 import type { Gate } from '../access/gate.js';
@@ -35,6 +36,7 @@ export interface HttpServerOptions {
   gate: Gate | null;
   tls: ClientTls;
   door: LocalDoor;
+  faults: RequestFaults;
   /** A request on one of the routes was answered with 500 or more. */
   failed(request: FailedRequest): void;
   /** One was answered without being performed. */
@@ -66,6 +68,7 @@ export class HttpServer {
     this.context = this.createContext();
     this.handshakes = new Handshakes({
       tls: options.tls,
+      faults: options.faults,
       withinMs: options.bounds.headMs,
       begun: (socket) => this.accept(socket),
     });
@@ -153,13 +156,14 @@ export class HttpServer {
   }
 
   private createContext(): ConnectionContext<Connection> {
-    const { routes, bounds, clock, guard, gate, tls, door } = this.options;
+    const { routes, bounds, clock, guard, gate, tls, door, faults } = this.options;
     return {
       routes,
       guard,
       gate: askingGate(gate),
       tls,
       door,
+      faults,
       waiting: new WaitingReplies(bounds.waitingBytesMax),
       streams: new StreamCount(bounds.streamsMax, (count) => {
         this.server.maxConnections = bounds.connectionsMax + count + spareConnections;

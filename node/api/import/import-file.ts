@@ -69,8 +69,8 @@ export class ImportFile {
     if (this.isWhole) throw this.refusal(`line ${this.lines} comes after the end`);
     const fields = this.parse(text);
     if (fields.end === true) {
-      if (fields.rows !== this.rows)
-        throw this.refusal(`it has ${this.rows} rows, and says ${String(fields.rows)}`);
+      if (typeof fields.rows !== 'number') throw this.refusal(`line ${this.lines}: rows must be a number`);
+      if (fields.rows !== this.rows) throw this.refusal(`it has ${this.rows} rows, and says ${fields.rows}`);
       this.isWhole = true;
       return;
     }

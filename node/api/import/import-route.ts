@@ -45,7 +45,8 @@ export function addImportRoute(app: Express, { store, limits, gate }: ImportServ
       if (error instanceof GaveWay) throw file.interrupted('It came so slowly that others got its place');
       // Whoever sends a body reads no answer before its end, and a connection closed before that loses it.
       await dropped(request);
-      if (!request.destroyed || error instanceof KvorumError) throw error;
+      // A client that disconnected during the upload is not a failure of the server.
+      if (error !== request.errored) throw error;
     } finally {
       place.leave();
     }

@@ -13,6 +13,7 @@ import {
 import type { KeyRange } from '../../../core/protocol/key-range.js';
 import { keyBytesMost } from '../../../core/limits.js';
 import type { RangeQuery } from '../../../core/protocol/range-query.js';
+import { delimiterBytesMax } from '../../../core/protocol/range-read.js';
 
 type Parameters = ReadonlyMap<string, string>;
 
@@ -59,7 +60,7 @@ export function listCallIn(parameters: Parameters): ListCall {
 function listQueryIn(parameters: Parameters): RangeQuery {
   const { range, prefix } = rangeIn(parameters);
   const isReverse = flagIn(parameters, 'reverse');
-  const delimiter = bytesIn(parameters, 'delimiter') ?? noBytes;
+  const delimiter = bytesIn(parameters, 'delimiter', delimiterBytesMax) ?? noBytes;
   if (parameters.has('delimiter') && delimiter.length === 0) throw malformed('delimiter is not empty');
   const isCount = flagIn(parameters, 'count');
   if (isCount && [...parameters.keys()].some((name) => notOfCounts.has(name)))
@@ -117,11 +118,11 @@ function afterRow(query: Page, after: Uint8Array | null): Page {
   return { ...query, range: rangeFrom(range, isReverse ? after : behind, isReverse) };
 }
 
-function bytesIn(parameters: Parameters, name: string): Buffer | null {
+function bytesIn(parameters: Parameters, name: string, bytesMax = keyBytesMost): Buffer | null {
   const text = parameters.get(name);
   if (text === undefined) return null;
   const bytes = Buffer.from(text);
-  if (bytes.length > keyBytesMost) throw malformed(`${name} is at most ${keyBytesMost} bytes long`);
+  if (bytes.length > bytesMax) throw malformed(`${name} is at most ${bytesMax} bytes long`);
   if (bytes.includes(0)) throw malformed(`${name} contains a zero byte`);
   return bytes;
 }

@@ -1,0 +1,45 @@
+/**
+ * The boundary between request handling and the replicated state.
+ *
+ * Calls into the store run the coordinator and the replication state machine on the caller's stack. An
+ * exception there can leave a step half done, so it must not reach the handlers that fail a single request.
+ */
+import type { Store, Watch } from '../ports.js';
+
+/** Returns a store that passes every exception thrown by `store`, or by one of its watches, to `fatal`. */
+export function failStopStore(store: Store, fatal: (error: unknown) => never): Store {
+  const guarded = <T>(call: () => T): T => {
+    try {
+      return call();
+    } catch (error) {
+      return fatal(error);
+    }
+  };
+  const guardedWatch = (watch: Watch): Watch => ({
+    start: () => guarded(() => watch.start()),
+    resume: () => guarded(() => watch.resume()),
+    positions: () => guarded(() => watch.positions()),
+    stop: () => guarded(() => watch.stop()),
+  });
+  return {
+    // The two hot paths are written out to avoid allocating a closure per request.
+    write(operation, done) {
+      try {
+        store.write(operation, done);
+      } catch (error) {
+        fatal(error);
+      }
+    },
+    read(operation, done) {
+      try {
+        store.read(operation, done);
+      } catch (error) {
+        fatal(error);
+      }
+    },
+    list: (query, done) => guarded(() => store.list(query, done)),
+    history: (query, done) => guarded(() => store.history(query, done)),
+    watch: (request, sink) => guardedWatch(guarded(() => store.watch(request, sink))),
+    ring: () => store.ring(),
+  };
+}
