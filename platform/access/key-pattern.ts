@@ -7,6 +7,11 @@ import type { KeyRange } from '../../core/protocol/key-range.js';
 
 /** In a pattern: the namespace of the ServiceAccount that asks. */
 export const ownNamespace = '{namespace}';
+/**
+ * Matches a placeholder whose end cannot be recognized in a key, because the text after it could continue a
+ * namespace name. With `{namespace}-*`, for example, `shop` would match the keys of `shop-prod`.
+ */
+const ambiguousPlaceholder = /\{namespace\}(?:[-a-z\d*]|\{namespace\})/;
 
 /** What is wrong with a pattern, as the end of a sentence; '' if nothing is. */
 export function patternProblem(pattern: string): string {
@@ -14,8 +19,8 @@ export function patternProblem(pattern: string): string {
   if (pattern === '') return `is empty: '*' stands for all keys`;
   if (star >= 0 && star < pattern.length - 1) return `has a * that is not at its end`;
   if (pattern.includes('\0')) return 'has a zero byte in it, as no key has';
-  // One namespace may be called as another one begins.
-  if (pattern.includes(`${ownNamespace}*`)) return `lets 'shop' reach what 'shopping' has: end it in /*`;
+  if (ambiguousPlaceholder.test(pattern))
+    return `would let one namespace match the keys of another: follow ${ownNamespace} with a delimiter such as /`;
   if (Buffer.from(pattern).toString() !== pattern) return 'is no Unicode text, as all keys are';
   return Buffer.byteLength(pattern) > keyBytesMost ? `is longer than ${keyBytesMost} bytes` : '';
 }
