@@ -134,6 +134,7 @@ export class ClientCertificate {
     const text = (field: string) => Buffer.from(kept?.data[field] ?? '', 'base64').toString('utf8');
     const cert = text(fields.cert);
     if (cert === '') throw new Refused(`Waiting for cert-manager to fill Secret ${tls}`);
+    if (!isCertificate(cert)) throw new Refused(`${fields.cert} of Secret ${tls} is not a PEM certificate`);
     // An issuer that everybody knows names no CA.
     if (text(fields.ca) !== '') await this.publish(cluster, text(fields.ca));
     return cert;
@@ -178,6 +179,15 @@ export class ClientCertificate {
       body: { ...body, metadata },
     });
     check(reply, name);
+  }
+}
+
+function isCertificate(pem: string): boolean {
+  try {
+    new X509Certificate(pem);
+    return true;
+  } catch {
+    return false;
   }
 }
 

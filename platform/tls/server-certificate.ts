@@ -2,7 +2,7 @@
  * The certificate by which clients know a process, and the keys by which they resume their sessions. Its
  * files are read again and again, so that a new one restarts nothing; what cannot be used changes nothing.
  */
-import { hkdfSync, X509Certificate } from 'node:crypto';
+import { createPrivateKey, hkdfSync, X509Certificate } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { createSecureContext } from 'node:tls';
 import type { SecureContext } from 'node:tls';
@@ -33,32 +33,64 @@ const rereadMs = 10_000;
 /** While there is none, clients wait for it. */
 const awaitMs = 1_000;
 const ticketKeyBytes = 48;
+/** The extended key usages `serverAuth` and `anyExtendedKeyUsage` (RFC 5280, section 4.2.1.12). */
+const serverUsages = ['1.3.6.1.5.5.7.3.1', '2.5.29.37.0'];
 
 export class ServerCertificate {
   /** Null while there is none that can be used. */
   context: SecureContext | null = null;
   /** Milliseconds since 1970; 0 while there is none. */
   endsAt = 0;
+  private startsAt = 0;
   private contents = '';
+  private rejection = '';
 
-  /** `keys`: of the cluster, whose processes know each other's sessions by them. */
+  /**
+   * @param keys - The cluster keys, from which the session ticket keys are derived.
+   * @param wall - Returns the time in milliseconds since 1970.
+   */
   constructor(
     private readonly files: CertificateFiles,
     private readonly keys: Pick<ClusterKeys, 'all'> | null,
+    private readonly wall: () => number = Date.now,
   ) {}
 
-  /** Answers whether it is another one than before. Throws {@link CertificateError}. */
+  /** Why the files were rejected, or why the certificate in use is invalid now; '' if neither is the case. */
+  get problem(): string {
+    if (this.rejection !== '' || this.context === null) return this.rejection;
+    const reason = validityProblem(this.startsAt, this.endsAt, this.wall());
+    return reason === '' ? '' : `${this.files.tlsCert} is in use, but ${reason}`;
+  }
+
+  /**
+   * Reads the files and switches to their certificate. A certificate outside its validity period is accepted
+   * only if there is no other, so one that is not valid yet is picked up by a later call.
+   *
+   * @returns Whether the certificate changed.
+   * @throws {@link CertificateError} if the files are rejected. The previous certificate stays in use.
+   */
   read(): boolean {
+    try {
+      this.rejection = '';
+      return this.load();
+    } catch (error) {
+      if (error instanceof CertificateError) this.rejection = error.message;
+      throw error;
+    }
+  }
+
+  private load(): boolean {
     const [cert, key] = [textOf(this.files.tlsCert), textOf(this.files.tlsKey)];
     const [shared] = this.keys?.all ?? [];
     const contents = [cert, key, shared?.identity].join('\0');
     if (contents === this.contents) return false;
     const ticketKeys = shared === undefined ? {} : { ticketKeys: ticketKeysOf(shared.secret) };
     try {
-      const endsAt = Date.parse(new X509Certificate(cert).validTo);
-      if (this.context !== null && endsAt < Date.now()) throw new Error('it has expired');
-      // Throws too if the two do not belong together.
+      const { startsAt, endsAt } = validate(cert, key);
+      const reason = validityProblem(startsAt, endsAt, this.wall());
+      if (this.context !== null && reason !== '') throw new Error(reason);
       this.context = createSecureContext({ cert, key, ...settings, ...ticketKeys });
+      this.startsAt = startsAt;
       this.endsAt = endsAt;
     } catch (cause) {
       const reason = cause instanceof Error ? cause.message : String(cause);
@@ -95,6 +127,23 @@ export function certificateProblem(files: CertificateFiles): string {
   } catch (error) {
     return (error as Error).message;
   }
+}
+
+/** Checks that a server can complete a handshake with the pair, and returns its validity period. */
+function validate(cert: string, key: string): { startsAt: number; endsAt: number } {
+  const certificate = new X509Certificate(cert);
+  // createSecureContext compares the two only if their key types are equal.
+  if (!certificate.checkPrivateKey(createPrivateKey(key)))
+    throw new Error('the private key does not match the certificate');
+  const usages = certificate.keyUsage as string[] | undefined;
+  if (usages?.some((usage) => serverUsages.includes(usage)) === false)
+    throw new Error('its extended key usage does not include serverAuth');
+  return { startsAt: Date.parse(certificate.validFrom), endsAt: Date.parse(certificate.validTo) };
+}
+
+function validityProblem(startsAt: number, endsAt: number, now: number): string {
+  if (endsAt < now) return 'it has expired';
+  return startsAt > now ? `it is not valid before ${new Date(startsAt).toISOString()}` : '';
 }
 
 /** The same in all processes of the cluster, so that a client resumes its session at any of them. */

@@ -8,7 +8,7 @@ import type { ConfigMap, Secret, StatefulSet } from '../../../operator/kubernete
 import { readRules } from '../../../platform/access/access-rules.js';
 import { closedAnnotation } from '../../../operator/kubernetes/objects/object-names.js';
 import type { StoredObject } from '../../support/fake-api/fake-objects.js';
-import { ModelCluster } from './model-cluster.js';
+import { ModelCluster, namespace } from './model-cluster.js';
 
 jest.setTimeout(120_000);
 
@@ -155,5 +155,9 @@ describe('the certificate', () => {
     expect((order()?.spec as { dnsNames: string[] }).dnsNames).toContain('kv.example');
     expect(cluster.api.find('api/v1/secrets', 'kv-tls-authority')).toBeUndefined();
     await reached(cluster, () => secured(cluster)?.reason === 'NoCertificate');
+    const data = { 'tls.crt': Buffer.from('garbage').toString('base64') };
+    const body = { apiVersion: 'v1', kind: 'Secret', metadata: { name: 'kv-tls' }, data };
+    cluster.api.handle({ method: 'POST', path: `/api/v1/namespaces/${namespace}/secrets`, query: {}, body });
+    await reached(cluster, () => secured(cluster)?.message?.includes('not a PEM certificate') === true);
   });
 });

@@ -1,0 +1,69 @@
+/** Which certificates replace the one in use, and what is reported about the others. */
+import { generateKeyPairSync } from 'node:crypto';
+import { rmSync } from 'node:fs';
+import { afterAll, beforeEach, expect, it } from '@jest/globals';
+import { issue } from '../../../platform/tls/own-authority.js';
+import type { KeyedCertificate } from '../../../platform/tls/own-authority.js';
+import { CertificateError, ServerCertificate } from '../../../platform/tls/server-certificate.js';
+import { CertificateFolder, localNames } from '../../support/certificates.js';
+
+const dayMs = 86_400_000;
+const folder = new CertificateFolder();
+const issued = (days: number) => issue(folder.authority, localNames, Date.now() + days * dayMs);
+const good = issued(0);
+const rsaKey = generateKeyPairSync('rsa', { modulusLength: 2_048 })
+  .privateKey.export({ type: 'pkcs8', format: 'pem' })
+  .toString();
+let now: number;
+let certificate: ServerCertificate;
+
+function install({ cert, key }: KeyedCertificate): void {
+  folder.write('tls.crt', cert);
+  folder.write('tls.key', key);
+}
+
+beforeEach(() => {
+  now = Date.now();
+  install(good);
+  certificate = new ServerCertificate(folder.files, null, () => now);
+  certificate.read();
+});
+afterAll(() => folder.remove());
+
+it.each<[string, () => void, string]>([
+  ['a key of another algorithm', () => install({ ...good, key: rsaKey }), 'does not match'],
+  ['the key of another certificate', () => install({ ...good, key: issued(0).key }), 'does not match'],
+  ['a certificate that is not valid yet', () => install(issued(1)), 'not valid before'],
+  ['an expired certificate', () => install(issued(-400)), 'has expired'],
+  ['a truncated certificate', () => install({ ...good, cert: good.cert.slice(0, 200) }), 'cannot be used'],
+  ['an empty key', () => install({ ...good, key: '' }), 'cannot be used'],
+  ['a deleted file', () => rmSync(folder.files.tlsCert), 'cannot be read'],
+])('keeps the working certificate and reports %s until it is corrected', (_what, damage, problem) => {
+  const { context, endsAt } = certificate;
+  damage();
+  expect(() => certificate.read()).toThrow(CertificateError);
+  expect(certificate.context).toBe(context);
+  expect([certificate.endsAt, certificate.problem]).toEqual([endsAt, expect.stringContaining(problem)]);
+  install(good);
+  expect([certificate.read(), certificate.problem]).toEqual([false, '']);
+});
+
+it('switches to a deferred certificate once it is valid', () => {
+  install(issued(1));
+  expect(() => certificate.read()).toThrow('not valid before');
+  now += dayMs;
+  expect([certificate.read(), certificate.problem]).toEqual([true, '']);
+});
+
+it('uses a certificate that is not valid yet if there is no other, and reports it', () => {
+  install(issued(1));
+  const first = new ServerCertificate(folder.files, null, () => now);
+  expect([first.read(), first.problem]).toEqual([true, expect.stringContaining('not valid before')]);
+  now += dayMs;
+  expect(first.problem).toBe('');
+});
+
+it('reports the certificate in use once it has expired', () => {
+  now = certificate.endsAt + 1;
+  expect(certificate.problem).toContain('is in use, but it has expired');
+});
