@@ -68,9 +68,8 @@ spec:
                   description: Name of the KvorumCluster.
                 subjects:
                   type: array
-                  minItems: 1
                   maxItems: 256
-                  description: Who. Each has one of these fields.
+                  description: The clients that the rules apply to, each with one of these fields. An empty list grants nothing.
                   items:
                     type: object
                     minProperties: 1
@@ -118,7 +117,6 @@ spec:
                             description: What stands in the claim, or is among its values.
                 rules:
                   type: array
-                  minItems: 1
                   maxItems: 256
                   description: What each of them may do.
                   items:
@@ -130,18 +128,16 @@ spec:
                     properties:
                       keys:
                         type: array
-                        minItems: 1
                         maxItems: 256
                         description: >-
                           Keys, or with '*' at the end all that begin so. {namespace} stands for the namespace of the ServiceAccount
-                          that asks.
+                          that asks, and must not be followed by a lowercase letter, a digit, '-' or '*'.
                         items:
                           type: string
                           maxLength: 1024
                           pattern: ^([^*]+\*?|\*)$
                       verbs:
                         type: array
-                        minItems: 1
                         maxItems: 4
                         items:
                           type: string

@@ -18,6 +18,8 @@ export class AccessStore implements AccessKeeper {
   readonly found: AccessCopy | null;
   /** Documents that cannot be used, the one on the disk among them. */
   refused = 0;
+  /** Why the most recent document was rejected; '' if it was accepted. */
+  problem = '';
   /** Told of what holds from now on. */
   adopt: (copy: AccessCopy) => void = () => undefined;
   private written: Promise<void> = Promise.resolve();
@@ -32,6 +34,7 @@ export class AccessStore implements AccessKeeper {
   /** In the order of the calls. A disk that takes nothing does not keep a right from being taken away. */
   keep(copy: AccessCopy, done: (isGood: boolean) => void): void {
     const fault = faultOf(copy);
+    this.problem = fault === '' ? '' : `version ${copy.version} of the access policy: ${fault}`;
     if (fault !== '') {
       this.refused += 1;
       this.logger.error('who may do what is not changed', { version: copy.version, reason: fault });
@@ -73,6 +76,7 @@ export class AccessStore implements AccessKeeper {
       reason = error instanceof Error ? error.message : String(error);
     }
     this.refused += 1;
+    this.problem = `${file}: ${reason}`;
     this.logger.error('nobody is let in until it is known anew who may do what', { file, reason });
     return null;
   }

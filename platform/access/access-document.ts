@@ -1,11 +1,9 @@
-/**
- * Who may do what, as a person writes it: one or more documents of the kind `KvorumAccess`, in YAML. What is
- * not understood refuses the whole text.
- */
+/** Parses access policies: YAML files with one or more `KvorumAccess` documents, and single documents. */
 import { parseAllDocuments } from 'yaml';
+import type { Document } from 'yaml';
 import { verbs } from '../../core/access/rights.js';
 import type { Rule, Verb } from '../../core/access/rights.js';
-import { AccessDocumentError, fieldsIn, json, listIn } from './document-fields.js';
+import { AccessDocumentError, fieldsIn, isFields, json, listIn } from './document-fields.js';
 import { ownNamespace, patternProblem, patternRange } from './key-pattern.js';
 import { limitsIn } from './subject-limits.js';
 import type { SubjectLimits } from './subject-limits.js';
@@ -34,29 +32,67 @@ const apiVersion = 'kvorum.dev/v1alpha1';
 const kind = 'KvorumAccess';
 const verbList = verbs.join(', ');
 
-/** Of a file, for a store that knows clients by their tokens alone. Throws {@link AccessDocumentError}. */
-export function parseAccess(text: string): Grant[] {
-  if (text.length > documentBytesMax) throw new AccessDocumentError('it is larger than 1 MiB');
+export interface ParsedDocuments {
+  grants: Grant[];
+  /** `name` is the name of the document; null if it cannot be determined, and '' if there is no document. */
+  rejected: { name: string | null; reason: string }[];
+}
+
+/** Parses the documents of an access file independently of each other. Only token subjects are allowed. */
+export function parseDocuments(text: string): ParsedDocuments {
+  if (text.length > documentBytesMax)
+    return { grants: [], rejected: [{ name: null, reason: 'it is larger than 1 MiB' }] };
+  const parsed: ParsedDocuments = { grants: [], rejected: [] };
   const documents = parseAllDocuments(text);
-  const grants: Grant[] = [];
   for (const [index, document] of [...documents].entries()) {
     const where = documents.length === 1 ? '' : `document ${index + 1}: `;
-    const [error] = document.errors;
-    if (error !== undefined) throw new AccessDocumentError(`${where}${error.message.split('\n')[0] ?? ''}`);
-    const value: unknown = document.toJS();
-    // Nothing but a comment, or nothing at all behind the last `---`.
-    if (value !== null) grants.push(withTokensAlone(parseGrant(value, where), where));
+    let value: unknown;
+    try {
+      value = valueOf(document, where);
+      // A document that has only comments, or nothing after the last `---`, is null.
+      if (value !== null) parsed.grants.push(withTokensAlone(parseGrant(value, where), where));
+    } catch (error) {
+      if (!(error instanceof AccessDocumentError)) throw error;
+      parsed.rejected.push({ name: nameOf(value), reason: error.message });
+    }
   }
-  // An editor that was interrupted leaves an empty file.
-  if (grants.length === 0) throw new AccessDocumentError(`there is no document of the kind ${kind} in it`);
+  if (parsed.grants.length + parsed.rejected.length === 0)
+    parsed.rejected.push({ name: '', reason: `there is no document of the kind ${kind} in it` });
+  return parsed;
+}
+
+/**
+ * Parses an access file that must be valid as a whole.
+ *
+ * @throws {@link AccessDocumentError} for the first invalid document.
+ */
+export function parseAccess(text: string): Grant[] {
+  const { grants, rejected } = parseDocuments(text);
+  if (rejected[0] !== undefined) throw new AccessDocumentError(rejected[0].reason);
   return grants;
+}
+
+function valueOf(document: Document, where: string): unknown {
+  try {
+    if (document.errors[0] !== undefined) throw document.errors[0];
+    // Throws for an unresolved alias, and for aliases that expand without bound.
+    return document.toJS();
+  } catch (cause) {
+    const [reason] = (cause as Error).message.split('\n');
+    throw new AccessDocumentError(`${where}${reason ?? ''}`, { cause });
+  }
+}
+
+function nameOf(document: unknown): string | null {
+  const name = isFields(document) && isFields(document.metadata) ? document.metadata.name : null;
+  return typeof name === 'string' && /^[\w.-]{1,253}$/.test(name) ? name : null;
 }
 
 function withTokensAlone(grant: Grant, where: string): Grant {
   const other = grant.subjects.find((subject) => !('tokenSha256' in subject));
   if (other === undefined) return grant;
   throw new AccessDocumentError(
-    `${where}${grant.name}: outside Kubernetes nobody vouches for ${json(other)}; clients are known by tokenSha256`,
+    `${where}${grant.name}: outside Kubernetes nobody vouches for ${JSON.stringify(other)}; clients are known by tokenSha256`,
   );
 }
 
@@ -75,8 +111,8 @@ export function parseGrant(value: unknown, where = ''): Grant {
   ]);
   if (document.apiVersion !== apiVersion || document.kind !== kind)
     throw new AccessDocumentError(`${where}it begins with 'apiVersion: ${apiVersion}' and 'kind: ${kind}'`);
-  const { name } = fieldsIn(document.metadata, where, 'metadata', null);
-  if (typeof name !== 'string' || !/^[\w.-]{1,253}$/.test(name))
+  const name = nameOf(document);
+  if (name === null)
     throw new AccessDocumentError(`${where}metadata.name is missing, or no name of letters, digits, _ . -`);
   return grantOf(name, document.spec, `${where}${name}: `);
 }
@@ -88,7 +124,7 @@ export function grantOf(name: string, value: unknown, where = ''): Grant {
   const subjects = listIn(spec.subjects, where, 'spec.subjects').map((subject, at) =>
     subjectIn(subject, where, `spec.subjects[${at}]`),
   );
-  const rules = listIn(spec.rules, where, 'spec.rules').map((rule, at) =>
+  const rules = listIn(spec.rules, where, 'spec.rules').flatMap((rule, at) =>
     ruleIn(rule, where, `spec.rules[${at}]`),
   );
   const isPersonal = rules.some(({ keys }) => keys.some((key) => key.includes(ownNamespace)));
@@ -99,7 +135,8 @@ export function grantOf(name: string, value: unknown, where = ''): Grant {
   return { name, subjects, rules, limits: limitsIn(spec.limits, where) };
 }
 
-function ruleIn(value: unknown, where: string, path: string): AccessRule {
+/** Returns the rule, or no rule if an empty list leaves nothing for it to grant. */
+function ruleIn(value: unknown, where: string, path: string): AccessRule[] {
   const rule = fieldsIn(value, where, path, ['keys', 'verbs']);
   const allowed = listIn(rule.verbs, where, `${path}.verbs`).map((verb) => {
     const known = verbs.find((one) => one === verb);
@@ -109,7 +146,9 @@ function ruleIn(value: unknown, where: string, path: string): AccessRule {
   // The store as a whole has no keys.
   const isView = allowed.every((verb) => verb === 'view');
   const keys = rule.keys === undefined && isView ? [] : listIn(rule.keys, where, `${path}.keys`);
-  return { verbs: allowed, keys: keys.map((key) => patternIn(key, where, `${path}.keys`)) };
+  const patterns = keys.map((key) => patternIn(key, where, `${path}.keys`));
+  const effective = patterns.length > 0 ? allowed : allowed.filter((verb) => verb === 'view');
+  return effective.length === 0 ? [] : [{ verbs: effective, keys: patterns }];
 }
 
 function patternIn(key: unknown, where: string, path: string): string {

@@ -1,69 +1,97 @@
 /**
- * The file that says who may do what, read anew when it changes. A damaged one changes nothing: who has been
- * let in until now still is, and it is said loudly.
+ * Loads the access policy file and reloads it when it changes.
+ *
+ * A mistake in one document must neither block a revocation in another nor lock out working clients:
+ *
+ *   valid document                      takes effect
+ *   invalid document                    its last valid version stays in effect
+ *   document removed                    revoked
+ *   file empty or deleted               everything is revoked
+ *   file unreadable or too large        nothing changes
  */
 import { readFileSync, statSync } from 'node:fs';
-import { AccessDocumentError, parseAccess } from './access-document.js';
-import type { Grant } from './access-document.js';
+import { AccessDocumentError, parseAccess, parseDocuments } from './access-document.js';
+import type { Grant, ParsedDocuments } from './access-document.js';
 
 const lookMs = 500;
 
-/** What is wrong with the file, as a sentence; '' if nothing is. */
+export interface AccessFileState {
+  /** The grants that are in effect. */
+  grants: readonly Grant[];
+  /** Why the file, or a part of it, was rejected; '' if all of it is in effect. */
+  problem: string;
+}
+
+interface Load extends AccessFileState {
+  /** The read failed for a reason that can disappear without a change to the file. */
+  shouldRetry: boolean;
+}
+
+/** Returns what is wrong with the file, or '' if all of it is valid. Used before a cluster is started. */
 export function accessFileProblem(file: string): string {
   try {
-    readAccess(file);
+    parseAccess(readFileSync(file, 'utf8'));
     return '';
   } catch (error) {
-    return (error as Error).message;
+    return `${file} cannot be ${error instanceof AccessDocumentError ? 'used' : 'read'}: ${(error as Error).message}`;
   }
 }
 
-/** Throws {@link AccessDocumentError}. */
-function readAccess(file: string): Grant[] {
+function load(file: string, previous: readonly Grant[]): Load {
   let text: string;
   try {
     text = readFileSync(file, 'utf8');
   } catch (error) {
-    const reason = error instanceof Error ? error.message : String(error);
-    throw new AccessDocumentError(`the access file cannot be read: ${reason}`, { cause: error });
+    const { code, message } = error as NodeJS.ErrnoException;
+    const isMissing = code === 'ENOENT';
+    const problem = `${file} cannot be read: ${message}`;
+    return { grants: isMissing ? [] : previous, problem, shouldRetry: !isMissing };
   }
-  try {
-    return parseAccess(text);
-  } catch (error) {
-    const reason = error instanceof Error ? error.message : String(error);
-    throw new AccessDocumentError(`${file} cannot be used: ${reason}`, { cause: error });
-  }
+  const parsed = parseDocuments(text);
+  const [first] = parsed.rejected;
+  const problem = first === undefined ? '' : `${file}: ${first.reason}`;
+  return { grants: [...parsed.grants, ...retained(previous, parsed)], problem, shouldRetry: false };
 }
 
-export interface AccessFollower {
-  changed(grants: readonly Grant[]): void;
-  refused(reason: string): void;
+/** Returns the previous grants that a rejected document may have been meant to replace. */
+function retained(previous: readonly Grant[], { grants, rejected }: ParsedDocuments): Grant[] {
+  const valid = new Set(grants.map(({ name }) => name));
+  const invalid = new Set(rejected.map(({ name }) => name));
+  return previous.filter(({ name }) => !valid.has(name) && (invalid.has(name) || invalid.has(null)));
 }
 
-/** Tells at once what is there, and from then on what has changed. */
-export function followAccessFile(file: string, follower: AccessFollower): void {
-  let taken = '';
+/**
+ * Calls `changed` with the current state of the file, and again whenever the file changes.
+ *
+ * @param intervalMs - Time between two checks. A change is loaded once two checks have seen the same file.
+ * @returns A function that stops following the file.
+ */
+export function followAccessFile(
+  file: string,
+  changed: (state: AccessFileState) => void,
+  intervalMs = lookMs,
+): () => void {
+  let current: Load = { grants: [], problem: '', shouldRetry: false };
+  let loaded = '';
   let seen = '';
-  const look = (isFirst: boolean) => {
+  const look = () => {
     const state = stateOf(file);
-    if (state === taken) return;
-    // Somebody may be writing it: half a file can look whole.
-    const isSettled = isFirst || state === seen;
+    // A file that is still being written can look complete.
+    const isSettled = state === seen || loaded === '';
     seen = state;
-    if (!isSettled) return;
-    taken = state;
-    try {
-      follower.changed(readAccess(file));
-    } catch (error) {
-      if (!(error instanceof AccessDocumentError)) throw error;
-      follower.refused(error.message);
-    }
+    if (!isSettled || (state === loaded && !current.shouldRetry)) return;
+    const next = load(file, current.grants);
+    const isRepeated = state === loaded && next.problem === current.problem;
+    loaded = state;
+    current = next;
+    if (!isRepeated) changed(next);
   };
-  look(true);
-  setInterval(() => look(false), lookMs).unref();
+  look();
+  const timer = setInterval(look, intervalMs).unref();
+  return () => clearInterval(timer);
 }
 
-/** Another one if the file is another, or was written; Kubernetes changes a link on the way to it. */
+/** Returns a value that changes when the file is written or replaced, also through a symbolic link. */
 function stateOf(file: string): string {
   try {
     const { ino, size, mtimeNs, ctimeNs } = statSync(file, { bigint: true });

@@ -14,8 +14,9 @@ import { authModes } from './auth-mode.js';
 import type { AuthMode } from './auth-mode.js';
 import { tlsModes } from '../configuration/tls-settings.js';
 import type { TlsMode } from '../configuration/tls-settings.js';
-import { fieldsIn } from './document-fields.js';
-import type { PublicKey, TokenIssuer } from './signed-tokens.js';
+import { fieldsIn, isFields } from './document-fields.js';
+import { publicKeysIn } from './public-keys.js';
+import type { TokenIssuer } from './signed-tokens.js';
 
 export interface AccessRules {
   mode: AuthMode;
@@ -25,6 +26,8 @@ export interface AccessRules {
   issuers: readonly TokenIssuer[];
   /** How clients may speak; left out where somebody else says it. */
   tls?: TlsMode | undefined;
+  /** Names the resources that the operator rejected and left out, so that workers can report them. */
+  rejected?: string | undefined;
 }
 
 /** Of a store whose rules a person keeps in a file. */
@@ -32,13 +35,14 @@ export function rulesOfFile(grants: readonly Grant[]): AccessRules {
   return { mode: 'enforce', grants, issuers: [] };
 }
 
-export function formatRules({ mode, audit, grants, issuers, tls }: AccessRules): string {
+export function formatRules({ mode, audit, grants, issuers, tls, rejected }: AccessRules): string {
   const byName = <T>(items: readonly T[], name: (item: T) => string) =>
     [...items].sort((a, b) => (name(a) < name(b) ? -1 : 1));
   return JSON.stringify({
     mode,
     audit,
     tls,
+    rejected,
     grants: byName(grants, ({ name }) => name).map(formatted),
     issuers: byName(issuers, ({ issuer }) => issuer).map(({ issuer, audiences, isKubernetes, keys }) => ({
       issuer,
@@ -75,7 +79,8 @@ export function readRules(text: string): ReadRules {
   const grants = listOf(document.grants).flatMap((item) => {
     try {
       const { name, spec } = fieldsIn(item, '', 'a grant', null);
-      return grantOf(String(name), withKeys(spec));
+      if (typeof name !== 'string') throw new AccessDocumentError('a grant has no name');
+      return grantOf(name, withKeys(spec), `${name}: `);
     } catch (error) {
       if (!(error instanceof AccessDocumentError)) throw error;
       leftOut.push(error.message);
@@ -88,7 +93,8 @@ export function readRules(text: string): ReadRules {
   const tls =
     document.tls === undefined ? undefined : (tlsModes.find((known) => known === document.tls) ?? 'required');
   const issuers = issuersIn(document.issuers);
-  return { rules: { mode, audit, grants, issuers, tls }, leftOut };
+  const rejected = typeof document.rejected === 'string' ? document.rejected : undefined;
+  return { rules: { mode, audit, grants, issuers, tls, rejected }, leftOut };
 }
 
 /** A rule for views names no keys. */
@@ -101,18 +107,19 @@ function withKeys(spec: unknown): unknown {
   return { ...rest, rules: written };
 }
 
+/** Returns the well-formed issuers of a list. Tokens of the others are rejected. */
 export function issuersIn(value: unknown): TokenIssuer[] {
-  return listOf(value).map(issuerOf);
-}
-
-function issuerOf(value: unknown): TokenIssuer {
-  const { issuer, audiences, isKubernetes, keys } = fieldsIn(value, '', 'an issuer', null);
-  return {
-    issuer: String(issuer),
-    audiences: listOf(audiences).map(String),
-    isKubernetes: isKubernetes === true,
-    keys: listOf(keys).filter((key) => typeof key === 'object' && key !== null) as PublicKey[],
-  };
+  return listOf(value)
+    .filter(isFields)
+    .flatMap(({ issuer, audiences, isKubernetes, keys }) => {
+      if (typeof issuer !== 'string') return [];
+      return {
+        issuer,
+        audiences: listOf(audiences).filter((audience) => typeof audience === 'string'),
+        isKubernetes: isKubernetes === true,
+        keys: publicKeysIn(keys),
+      };
+    });
 }
 
 function listOf(value: unknown): unknown[] {

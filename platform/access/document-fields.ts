@@ -10,6 +10,10 @@ export class AccessDocumentError extends Error {
 
 export type Fields = Readonly<Record<string, unknown>>;
 
+export function isFields(value: unknown): value is Fields {
+  return typeof value === 'object' && value !== null && !Array.isArray(value);
+}
+
 /** `known` null: anything else may stand there too. */
 export function fieldsIn(
   value: unknown,
@@ -17,18 +21,23 @@ export function fieldsIn(
   path: string,
   known: readonly string[] | null,
 ): Fields {
-  if (typeof value !== 'object' || value === null || Array.isArray(value))
+  if (!isFields(value))
     throw new AccessDocumentError(`${where}${path} is missing, or has no fields`);
   const unknown = Object.keys(value).find((name) => known?.includes(name) === false);
-  if (unknown === undefined) return value as Fields;
+  if (unknown === undefined) return value;
   throw new AccessDocumentError(
     `${where}${path} has the unknown field ${json(unknown)}; there is ${known?.join(', ') ?? ''}`,
   );
 }
 
+/**
+ * Returns the elements of a required list, which may be empty. `null` counts as empty, because that is what
+ * remains of a YAML block sequence when its last line is deleted.
+ */
 export function listIn(value: unknown, where: string, path: string): readonly unknown[] {
-  if (Array.isArray(value) && value.length > 0) return value as unknown[];
-  throw new AccessDocumentError(`${where}${path} is missing, or no list with something in it`);
+  if (value === null) return [];
+  if (Array.isArray(value)) return value as unknown[];
+  throw new AccessDocumentError(`${where}${path} is missing or is not a list`);
 }
 
 /** `expected`: what the pattern stands for, as the end of a sentence. */
@@ -43,6 +52,9 @@ export function textIn(
   throw new AccessDocumentError(`${where}${path} is not ${expected}`);
 }
 
+/** Describes a value for an error message. Collections are not serialized: they can be cyclic or very deep. */
 export function json(value: unknown): string {
+  if (value === undefined) return 'nothing';
+  if (typeof value === 'object' && value !== null) return Array.isArray(value) ? 'a list' : 'an object';
   return JSON.stringify(value).slice(0, 100);
 }

@@ -10,6 +10,7 @@ import type { Logger } from '../../../platform/logger.js';
 import type { Metrics } from '../../../platform/metrics/metrics.js';
 import type { ClusterKeys } from '../../../platform/stream/cluster-keys.js';
 import { accessMetrics } from '../../metrics/worker-metrics.js';
+import type { RejectedConfiguration } from '../../status/rejected-configuration.js';
 import { textOf } from '../../storage/access-store.js';
 import type { AccessStore } from '../../storage/access-store.js';
 import { AccessGate } from './access-gate.js';
@@ -29,6 +30,8 @@ export interface GateParts {
   kept: AccessStore | undefined;
   metrics: Metrics;
   logger: Logger;
+  /** Receives the problems of the access policy. */
+  rejected?: RejectedConfiguration;
   /** Told how clients may speak, where the cluster says it. */
   tls: { mode: TlsMode };
   /** Which knows how many there are. */
@@ -55,31 +58,39 @@ export function gateOf(settings: GateSettings, parts: GateParts): AccessGate {
   ]);
   metrics.total(accessMetrics.auditLost, () => audit.lostTotal);
   metrics.total(accessMetrics.refusedDocuments, () => kept?.refused ?? 0);
-  if (kept === undefined) followFile(gate, settings.access, logger);
-  else followCluster(gate, kept, settings.waitForAccess, parts);
+  const problem =
+    kept === undefined
+      ? followFile(gate, settings.access, logger)
+      : followCluster(gate, kept, settings.waitForAccess, parts);
+  parts.rejected?.track('access_policy', problem);
   return gate;
 }
 
-function followFile(gate: AccessGate, file: string, logger: Logger): void {
-  followAccessFile(file, {
-    changed(grants) {
-      gate.adopt(rulesOfFile(grants));
-      logger.info('who may do what has changed', { grants: grants.map(({ name }) => name).join() });
-    },
-    refused(reason) {
-      const consequence = gate.isClosed ? 'nobody is let in' : 'who may do what is not changed';
-      logger.error(consequence, { reason });
-    },
+/** Applies the access file whenever it changes. Returns a function that reports its current problem. */
+function followFile(gate: AccessGate, file: string, logger: Logger): () => string {
+  let current = '';
+  followAccessFile(file, ({ grants, problem }) => {
+    current = problem;
+    // A worker that has never loaded a valid document stays unready, so that clients try another one.
+    if (grants.length > 0 || !gate.isClosed) gate.adopt(rulesOfFile(grants));
+    const inEffect = grants.map(({ name }) => name).join();
+    if (problem === '') logger.info('who may do what has changed', { grants: inEffect });
+    else logger.error('access policy rejected', { reason: problem, inEffect });
   });
+  return () => current;
 }
 
-/** One that was told once is closed until it knows again. */
+/**
+ * Applies the policies that the cluster distributes. A worker that has ever stored one rejects all requests
+ * until it has a current one. Returns a function that reports the current problem of the policy.
+ */
 function followCluster(
   gate: AccessGate,
   kept: AccessStore,
   mustWait: boolean,
   { tls, logger }: GateParts,
-): void {
+): () => string {
+  let current = '';
   const isNew = kept.found === null && kept.refused === 0;
   if (!mustWait && isNew) gate.adopt({ mode: 'open', grants: [], issuers: [] });
   else logger.info('nobody is let in until another process has said who may do what');
@@ -88,6 +99,9 @@ function followCluster(
     tls.mode = rules.tls ?? tls.mode;
     gate.adopt(rules);
     logger.info('who may do what has changed', { version, mode: rules.mode, grants: rules.grants.length });
-    for (const reason of leftOut) logger.warn('rules of a later release allow nothing here', { reason });
+    const problems = [...(rules.rejected === undefined ? [] : [rules.rejected]), ...leftOut];
+    for (const reason of problems) logger.warn('access policy rejected in part', { reason });
+    current = problems[0] ?? '';
   };
+  return () => kept.problem || current;
 }

@@ -13,6 +13,10 @@ import type { ApiObject } from '../api/api-objects.js';
 import { isTerminating, nameOf } from '../api/api-objects.js';
 import type { ClientEntry } from '../objects/cluster-spec.js';
 
+const rejectedNamesMax = 3;
+/** Reserved in the document for the text that names rejected resources. A name has at most 253 bytes. */
+const rejectedBytesMax = 1_024;
+
 export interface ReadAccess {
   grants: Grant[];
   /** By name: why an object allows nothing. */
@@ -51,7 +55,8 @@ export function compileAccess(
   // Nobody is asked, so nothing has to be known; and a change of it disturbs nobody.
   if (mode === 'open') return formatRules({ mode, grants: [], issuers: [], tls });
   const sorted = [...grants].sort((a, b) => (a.name < b.name ? -1 : 1));
-  let left = accessBytesMax - Buffer.byteLength(formatRules({ mode, audit, grants: [], issuers, tls }));
+  const fixedBytes = Buffer.byteLength(formatRules({ mode, audit, grants: [], issuers, tls }));
+  let left = accessBytesMax - fixedBytes - rejectedBytesMax;
   const taken = sorted.filter((grant) => {
     const bytes = Buffer.byteLength(formatRules({ mode, grants: [grant], issuers: [] }));
     left -= bytes;
@@ -60,5 +65,12 @@ export function compileAccess(
     refused.set(grant.name, 'there is no room for it: all objects of a cluster may take 1 MiB together');
     return false;
   });
-  return formatRules({ mode, audit, grants: taken, issuers, tls });
+  return formatRules({ mode, audit, grants: taken, issuers, tls, rejected: rejectedText(refused) });
+}
+
+function rejectedText(refused: ReadAccess['refused']): string | undefined {
+  if (refused.size === 0) return undefined;
+  const names = [...refused.keys()].sort().slice(0, rejectedNamesMax).join(', ');
+  const others = refused.size > rejectedNamesMax ? ` and ${refused.size - rejectedNamesMax} more` : '';
+  return `KvorumAccess ${names}${others}: rejected by the operator; 'kubectl get kvorumaccess' shows why`;
 }

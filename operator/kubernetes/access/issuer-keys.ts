@@ -3,6 +3,8 @@
  * issuers of OpenID Connect that a KvorumAccess names. They are read now and then, beside everything else: a
  * slow issuer keeps no right from being taken away.
  */
+import { isFields } from '../../../platform/access/document-fields.js';
+import { publicKeysIn } from '../../../platform/access/public-keys.js';
 import type { PublicKey, TokenIssuer } from '../../../platform/access/signed-tokens.js';
 import { usualAudience } from '../../../platform/access/subject.js';
 import type { OidcClaim } from '../../../platform/access/subject.js';
@@ -36,13 +38,10 @@ interface Source {
 
 const rereadMs = 300_000;
 const againMs = 10_000;
-const keysMax = 64;
 const discovery = '/.well-known/openid-configuration';
 const keyPath = '/openid/v1/jwks';
 /** The API server has a media type of its own for keys. */
 const anyJson = 'application/json, */*';
-/** Of a key's fields, those that are public: others are never passed on. */
-const publicFields = ['kty', 'kid', 'alg', 'use', 'crv', 'x', 'y', 'n', 'e'];
 
 class IssuerFault extends Error {}
 
@@ -85,12 +84,16 @@ export class IssuerKeys {
     return source;
   }
 
-  /** What was known before goes on being used while it cannot be read. */
+  /**
+   * Fetches the keys of an issuer. The previous keys stay in use if no key set can be fetched. A key set
+   * without usable keys replaces them, because that is how an issuer revokes its last key.
+   */
   private async read(name: string, source: Source): Promise<void> {
     source.isReading = true;
     const before = JSON.stringify(source);
     try {
       source.found = name === '' ? await this.ofApiServer() : await this.ofIssuer(name);
+      if (source.found?.keys.length === 0) throw new IssuerFault('it names no public keys');
       source.problem = '';
     } catch (error) {
       const reason = error instanceof Error ? error.message : String(error);
@@ -106,7 +109,8 @@ export class IssuerKeys {
 
   private async ofApiServer(): Promise<Source['found']> {
     const { issuer } = (await this.ask(discovery)) as { issuer?: unknown };
-    return { issuer: String(issuer), keys: keysIn(await this.ask(keyPath)) };
+    if (typeof issuer !== 'string') throw new IssuerFault(`${discovery}: the issuer is not a string`);
+    return { issuer, keys: keysIn(await this.ask(keyPath)) };
   }
 
   private async ask(path: string): Promise<object> {
@@ -132,22 +136,11 @@ function foundBefore(name: string, before: readonly TokenIssuer[]): Source['foun
   const known = before.find(({ issuer, isKubernetes }) =>
     name === '' ? isKubernetes : !isKubernetes && issuer === name,
   );
-  const keys = publicKeys(known?.keys);
+  const keys = publicKeysIn(known?.keys);
   return known === undefined || keys.length === 0 ? null : { issuer: known.issuer, keys };
 }
 
-function keysIn(value: unknown): PublicKey[] {
-  const found = publicKeys(((value ?? {}) as { keys?: unknown }).keys);
-  if (found.length === 0) throw new IssuerFault('it names no public keys');
-  return found;
-}
-
-/** In a fixed form, so that the same keys are the same bytes. */
-function publicKeys(keys: unknown): PublicKey[] {
-  const list = Array.isArray(keys) ? (keys as Record<string, unknown>[]).slice(0, keysMax) : [];
-  return list
-    .filter((key) => typeof key.kid === 'string' && key.kty !== 'oct')
-    .map((key) =>
-      Object.fromEntries(publicFields.flatMap((name) => (name in key ? [[name, key[name]]] : []))),
-    );
+function keysIn(keySet: unknown): PublicKey[] {
+  if (isFields(keySet) && Array.isArray(keySet.keys)) return publicKeysIn(keySet.keys);
+  throw new IssuerFault('its response is not a JSON Web Key Set');
 }

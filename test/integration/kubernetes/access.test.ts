@@ -117,6 +117,23 @@ it('an object that cannot be read allows nothing and says so, and the others go 
   expect(told(cluster, 'broken').message).toContain('"a*b" in spec.rules[0].keys has a *');
 });
 
+it('names an ambiguous object in the policy, for workers to report, until it is removed', async () => {
+  const cluster = await created();
+  allow(cluster, 'teams', { rules: [{ keys: ['{namespace}-*'], verbs: ['read'] }] });
+  allow(cluster, 'revoked', { subjects: [] });
+  await cluster.time.run(spreadMs);
+  expect(told(cluster, 'teams')).toMatchObject({ ready: 'False', reason: 'Refused' });
+  expect(told(cluster, 'revoked')).toMatchObject({ ready: 'True', reason: 'Enforced' });
+  expect(enforced(cluster)).toMatchObject({
+    grants: [{ name: 'revoked', subjects: [] }],
+    rejected: expect.stringContaining('KvorumAccess teams: rejected'),
+  });
+  const teams = cluster.api.find(collection, 'teams');
+  if (teams !== undefined) cluster.api.erase(teams);
+  await cluster.time.run(spreadMs);
+  expect(enforced(cluster).rejected).toBeUndefined();
+});
+
 it('the mode changes without a restart, and back, and so does what is written down', async () => {
   const cluster = await created('observe');
   const pods = () => cluster.pods().map(({ metadata }) => metadata.uid);

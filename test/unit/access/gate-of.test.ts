@@ -1,9 +1,11 @@
 /** Whom a worker lets in at its start, by what is on its disk. */
+import { createHash } from 'node:crypto';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterEach, beforeEach, expect, it } from '@jest/globals';
 import { gateOf } from '../../../node/api/access/gate-of.js';
+import { RejectedConfiguration } from '../../../node/status/rejected-configuration.js';
 import { AccessStore } from '../../../node/storage/access-store.js';
 import { createLogger } from '../../../platform/logger.js';
 import { Metrics } from '../../../platform/metrics/metrics.js';
@@ -16,10 +18,9 @@ afterEach(() => rmSync(folder, { recursive: true }));
 
 const logger = createLogger({ level: 'info', format: 'json', fields: {}, write: () => undefined });
 
-function started(waitForAccess: boolean) {
+function started(waitForAccess: boolean, kept = new AccessStore(folder, logger), rejected = new RejectedConfiguration()) {
   const settings = { access: '', audit: 'off', waitForAccess } as const;
-  const kept = new AccessStore(folder, logger);
-  const around = { metrics: new Metrics(), logger, worker: { ring: () => null } };
+  const around = { metrics: new Metrics(), logger, rejected, worker: { ring: () => null } };
   return gateOf(settings, { keys: null, kept, tls: { mode: 'none' }, ...around });
 }
 
@@ -34,3 +35,20 @@ it.each(['', '{"version":3', '{"version":3,"hash":"00","body":"{}"}'])(
     expect(started(false).isClosed).toBe(true);
   },
 );
+
+it.each([
+  ['is not JSON', 'x', 'no JSON'],
+  ['has an invalid grant', '{"grants":[{"name":"carts","spec":{}}]}', 'carts: spec.subjects'],
+  ['names a rejected resource', '{"rejected":"KvorumAccess carts"}', 'KvorumAccess carts'],
+])('reports a distributed policy that %s until a valid one arrives', async (_what, text, reason) => {
+  const [kept, rejected] = [new AccessStore(folder, logger), new RejectedConfiguration()];
+  started(true, kept, rejected);
+  const deliver = async (version: number, body: string) => {
+    const copy = { version, hash: createHash('sha256').update(body).digest('hex'), body: Buffer.from(body) };
+    if (await new Promise<boolean>((resolve) => kept.keep(copy, resolve))) kept.adopt(copy);
+  };
+  await deliver(1, text);
+  expect(rejected.current()).toEqual([{ kind: 'access_policy', reason: expect.stringContaining(reason) }]);
+  await deliver(2, '{}');
+  expect(rejected.current()).toEqual([]);
+});

@@ -1,0 +1,22 @@
+/** Validation of JSON Web Key Sets (RFC 7517), as published by token issuers and stored in access policies. */
+import { isFields } from './document-fields.js';
+import type { PublicKey } from './signed-tokens.js';
+
+const keysMax = 64;
+/** The members that are kept. Private key material is never passed on. */
+const publicFields = ['kty', 'kid', 'alg', 'use', 'crv', 'x', 'y', 'n', 'e'];
+
+/**
+ * Returns the public keys among the `keys` member of a key set, with their members in a fixed order.
+ * Symmetric keys, keys without an ID and malformed entries are skipped (RFC 7517, section 5).
+ */
+export function publicKeysIn(keys: unknown): PublicKey[] {
+  if (!Array.isArray(keys)) return [];
+  return keys
+    .slice(0, keysMax)
+    .filter(isFields)
+    .filter((key) => key.kid !== undefined && key.kty !== 'oct')
+    .map((key) => publicFields.filter((name) => name in key).map((name) => [name, key[name]] as const))
+    .filter((members) => members.every(([, value]) => typeof value === 'string'))
+    .map((members) => Object.fromEntries(members));
+}

@@ -1,0 +1,138 @@
+/** Every JSON type in every field of access policies, OIDC discovery documents and key sets. */
+import { beforeAll, describe, expect, it, jest } from '@jest/globals';
+import { KvorumError } from '../../../core/errors.js';
+import { AccessGate } from '../../../node/api/access/access-gate.js';
+import { compileAccess, readAccess } from '../../../operator/kubernetes/access/compile-access.js';
+import { IssuerKeys } from '../../../operator/kubernetes/access/issuer-keys.js';
+import type { ApiTransport } from '../../../operator/kubernetes/api/api-transport.js';
+import { SystemTimers } from '../../../operator/system-timers.js';
+import { AccessDocumentError, parseDocuments } from '../../../platform/access/access-document.js';
+import { readRules, rulesOfFile } from '../../../platform/access/access-rules.js';
+import type { AccessRules } from '../../../platform/access/access-rules.js';
+import type { TokenIssuer } from '../../../platform/access/signed-tokens.js';
+import { hashOfToken, newToken } from '../../../platform/access/static-token.js';
+import { failedMutations } from '../../support/json-mutations.js';
+import { TokenMaker } from '../../support/token-maker.js';
+
+jest.setTimeout(300_000);
+const issuer = 'https://login.example';
+const token = newToken();
+const oidc = { issuer, audience: 'kvorum', claim: 'groups', value: 'staff' };
+const limits = { requestsPerSecond: 200, bytesPerSecond: '50Mi' };
+const rules = [{ keys: ['a/*'], verbs: ['read'] }];
+const tokenSubject = { tokenSha256: hashOfToken(token) };
+const subjects = [tokenSubject, { serviceAccount: { namespace: 'shop', name: '*' } }, { oidc }];
+const entry = { auth: 'enforce', tls: 'required' } as const;
+const audit = { level: 'off', tell: () => undefined } as const;
+const gate = new AccessGate({ isOwn: () => false, audit });
+let maker: TokenMaker;
+let signed: string;
+
+beforeAll(async () => {
+  maker = await TokenMaker.create('k1', issuer);
+  signed = await maker.token('shop/cart', { groups: ['staff'] });
+});
+
+/** Applies a policy as a worker does, and returns how many of the two tokens it authenticates. */
+async function authenticated(policy: AccessRules): Promise<number> {
+  gate.adopt({ ...policy, mode: 'enforce' });
+  let count = 0;
+  for (const authorization of [`Bearer ${token}`, `Bearer ${signed}`]) {
+    // A new address each time, so that failed verifications are not throttled.
+    const address = String(Math.random());
+    try {
+      await gate.proved(authorization, address);
+      gate.identify(authorization, address);
+      count += 1;
+    } catch (error) {
+      if (!(error instanceof KvorumError)) throw error;
+    }
+  }
+  return count;
+}
+
+function compiled(spec: unknown, issuers: readonly TokenIssuer[]): string {
+  const object = { metadata: { name: 'carts' }, spec };
+  return compileAccess(entry, readAccess([object]), issuers);
+}
+
+describe('an access policy is accepted or rejected with a validation error', () => {
+  it('as a file', async () => {
+    const spec = { cluster: 'kv', subjects: [tokenSubject], rules, limits };
+    const document = { apiVersion: 'kvorum.dev/v1alpha1', kind: 'KvorumAccess', metadata: { name: 'a' }, spec };
+    const check = (text: string) => authenticated(rulesOfFile(parseDocuments(text).grants));
+    expect(await check(JSON.stringify(document))).toBe(1);
+    // The YAML parser is slow on deep nesting, so the full depth is tried only once.
+    expect(await failedMutations(document, check, { depth: 50 })).toEqual([]);
+    expect(parseDocuments(`${'['.repeat(10_000)}${']'.repeat(10_000)}`).rejected).toHaveLength(1);
+  });
+
+  it('as a KvorumAccess, and workers understand whatever the operator accepts', async () => {
+    const spec = { cluster: 'kv', subjects, rules, limits };
+    const check = (text: string) => {
+      const { rules: policy, leftOut } = readRules(compiled(JSON.parse(text), [maker.known]));
+      expect(leftOut).toEqual([]);
+      return authenticated(policy);
+    };
+    expect(await check(JSON.stringify(spec))).toBe(2);
+    expect(await failedMutations(spec, check)).toEqual([]);
+  });
+
+  it('in its compiled form', async () => {
+    const policy = JSON.parse(compiled({ subjects, rules, limits }, [maker.known])) as object;
+    const document = { ...policy, audit: 'all', rejected: 'x' };
+    const check = async (text: string) => {
+      try {
+        return await authenticated(readRules(text).rules);
+      } catch (error) {
+        // Rejecting the whole policy would keep the previous one, so only a non-object may cause that.
+        if (error instanceof AccessDocumentError && !text.startsWith('{')) return 0;
+        throw error;
+      }
+    };
+    expect(await check(JSON.stringify(document))).toBe(2);
+    expect(await failedMutations(document, check)).toEqual([]);
+  });
+});
+
+describe('the documents of a token issuer', () => {
+  const discovery = { issuer, jwks_uri: `${issuer}/keys` };
+  const validationErrors = /not its OpenID configuration|not a JSON Web Key Set|no public keys|no JSON|not a string/;
+
+  /** Serves the documents as both the API server and an OIDC provider, and returns what the operator finds. */
+  async function fetched(configuration: unknown, keySet: unknown, before: TokenIssuer[] = []) {
+    const documentAt = (address: string) => (address.endsWith('configuration') ? configuration : keySet);
+    const transport: Pick<ApiTransport, 'request'> = {
+      request: ({ path }) => Promise.resolve({ type: 'done', status: 200, body: documentAt(path) }),
+    };
+    const keys = new IssuerKeys({
+      transport: transport as ApiTransport,
+      timers: new SystemTimers(),
+      readPublic: (url) => Promise.resolve(documentAt(url)),
+      changed: () => undefined,
+      warn: () => undefined,
+    });
+    keys.look([oidc], before);
+    await new Promise((resolve) => setImmediate(resolve));
+    return keys.look([oidc], before);
+  }
+
+  async function check(configuration: unknown, keySet: unknown): Promise<number> {
+    const { issuers, problems } = await fetched(configuration, keySet);
+    for (const problem of problems.values()) expect(problem).toMatch(validationErrors);
+    return authenticated(readRules(compiled({ subjects, rules }, issuers)).rules);
+  }
+
+  it('are accepted or rejected with a validation error', async () => {
+    const keySet = { keys: [maker.publicKey] };
+    expect(await check(discovery, keySet)).toBe(2);
+    expect(await failedMutations(discovery, (text) => check(JSON.parse(text), keySet))).toEqual([]);
+    expect(await failedMutations(keySet, (text) => check(discovery, JSON.parse(text)))).toEqual([]);
+  });
+
+  it('revoke the previous keys with an empty key set, but not with a malformed one', async () => {
+    const keysAfter = async (keySet: unknown) => (await fetched(discovery, keySet, [maker.known])).issuers[0]?.keys;
+    expect(await keysAfter({ keys: [] })).toEqual([]);
+    expect(await keysAfter({ error: 'unavailable' })).toEqual([maker.publicKey]);
+  });
+});
