@@ -1,0 +1,173 @@
+/**
+ * Exceptions are planted in each stage of request handling. Those in parsing and authentication fail one
+ * request; failed assertions and exceptions in the store terminate the process.
+ */
+import { afterEach, beforeEach, describe, expect, it, jest } from '@jest/globals';
+import { AssertionError } from '../../../core/assert.js';
+import { AccessGate } from '../../../node/api/access/access-gate.js';
+import { BatchEndpoint } from '../../../node/api/batch/batch-endpoint.js';
+import { BodyIntake } from '../../../node/api/http/body-intake.js';
+import { KvEndpoint } from '../../../node/api/kv-endpoint.js';
+import { NdjsonLines } from '../../../node/api/import/ndjson-lines.js';
+import { Rights } from '../../../core/access/rights.js';
+import type { Grant } from '../../../platform/access/access-document.js';
+import { SignedTokens } from '../../../platform/access/signed-tokens.js';
+import { BrowserGuard } from '../../../platform/http/browser-guard.js';
+import { Metrics } from '../../../platform/metrics/metrics.js';
+import { TokenMaker } from '../../support/token-maker.js';
+import { RunningApi } from './running-api.js';
+
+const everything: Grant = {
+  name: 'all',
+  subjects: [{ serviceAccount: { namespace: '*', name: '*' } }],
+  rules: [{ keys: ['*'], verbs: ['read', 'write', 'delete', 'view'] }],
+  limits: null,
+};
+let maker: TokenMaker;
+let gate: AccessGate;
+let api: RunningApi;
+let metrics: Metrics;
+let exitCodes: unknown[];
+
+beforeEach(async () => {
+  exitCodes = [];
+  jest.spyOn(process, 'exit').mockImplementation((code) => exitCodes.push(code) as never);
+  maker = await TokenMaker.create();
+  gate = new AccessGate({ isOwn: () => false, audit: { level: 'off', tell: () => undefined } });
+  gate.adopt({ mode: 'enforce', grants: [everything], issuers: [maker.known] });
+  metrics = new Metrics();
+  api = await new RunningApi({}, { gate, metrics }).start();
+});
+afterEach(async () => {
+  await api.stop();
+  jest.restoreAllMocks();
+});
+
+type Request = [method: string, target: string, body?: string];
+type Method = [owner: object, name: string];
+
+const put: Request = ['PUT', '/v1/kv/a', 'x'];
+const largePut: Request = ['PUT', '/v1/kv/a', 'x'.repeat(200_000)];
+const batch: Request = ['POST', '/v1/batch', '[{"op":"put","key":"a","value":"x"}]'];
+const importRow: Request = ['POST', '/v1/import?partial=true', '{"key":"a","value":"x"}'];
+const status: Request = ['GET', '/v1/status'];
+
+/** Returns the status of the response, or 0 if the connection was closed without one. */
+async function send([method, target, body]: Request, token: string): Promise<number> {
+  const init = { method, body: body ?? null, headers: { Authorization: `Bearer ${token}` } };
+  return api.fetch(target, init).then(
+    (response) => response.status,
+    () => 0,
+  );
+}
+
+function plant([owner, name]: Method, error: Error) {
+  return jest.spyOn(owner as Record<string, () => unknown>, name).mockImplementation(() => {
+    throw error;
+  });
+}
+
+async function exceptionCount(): Promise<number> {
+  return Number(/^kvorum_request_exceptions_total (\d+)$/m.exec(await metrics.text())?.[1]);
+}
+
+async function until(condition: () => boolean): Promise<void> {
+  while (!condition()) await new Promise((resolve) => setTimeout(resolve, 2));
+}
+
+async function expectTermination(): Promise<void> {
+  await until(() => exitCodes.length > 0);
+  expect(exitCodes[0]).toBe(1);
+  expect(api.logLines[0]).toMatch(/the process fails/);
+  expect(api.logLines[0]).toMatch(/planted/);
+}
+
+describe.each<[string, Method, Request, number]>([
+  ['checking the header', [BrowserGuard.prototype, 'refusal'], put, 500],
+  ['parsing the target', [KvEndpoint.prototype, 'accept'], put, 500],
+  ['parsing a token', [SignedTokens.prototype, 'expect'], put, 500],
+  ['parsing a token in express', [SignedTokens.prototype, 'expect'], status, 500],
+  ['the continuation of a signature check', [SignedTokens.prototype, 'isValid'], put, 500],
+  ['authorization', [Rights.prototype, 'lacking'], put, 500],
+  ['authorization in express', [Rights.prototype, 'lacking'], status, 500],
+  ['reading a body', [BodyIntake.prototype, 'push'], largePut, 500],
+  ['parsing a body', [BatchEndpoint.prototype, 'complete'], batch, 500],
+  ['parsing an import', [NdjsonLines.prototype, 'rest'], importRow, 500],
+  ['dispatching', [KvEndpoint.prototype, 'perform'], put, 0],
+])('in %s', (_stage, method, request, expected) => {
+  it('an unexpected exception fails that request only, and is logged and counted', async () => {
+    const planted = plant(method, new TypeError('planted'));
+    expect(await send(request, await maker.token('shop/first'))).toBe(expected);
+    planted.mockRestore();
+    expect([exitCodes, await exceptionCount(), api.store.writes]).toEqual([[], 1, []]);
+    expect(api.logLines[0]).toMatch(/TypeError: planted.*unexpected exception in a request/);
+    expect([200, 201]).toContain(await send(request, await maker.token('shop/second')));
+  });
+
+  it('a failed assertion terminates the process', async () => {
+    plant(method, new AssertionError('planted'));
+    void send(request, await maker.token('shop/cart'));
+    await expectTermination();
+  });
+});
+
+describe.each(['new', 'known'])('with a %s token, any exception in the store terminates the process', (kind) => {
+  it.each<[string, string, Request]>([
+    ['PUT', 'write', put],
+    ['PUT with a large body', 'write', largePut],
+    ['GET', 'read', ['GET', '/v1/kv/a']],
+    ['batch', 'write', batch],
+    ['transaction', 'write', ['POST', '/v1/txn', '{"do":[{"op":"delete","key":"a"}]}']],
+    ['list', 'list', ['GET', '/v1/keys']],
+    ['history', 'history', ['GET', '/v1/history?key=a']],
+    ['import', 'write', importRow],
+    ['import that compares', 'read', ['POST', '/v1/import?partial=true&existing=keep', importRow[2]]],
+  ])('%s', async (_what, name, request) => {
+    const token = await maker.token('shop/cart');
+    if (kind === 'known') expect(await send(status, token)).toBe(200);
+    plant([api.store, name], new TypeError('planted'));
+    void send(request, token);
+    await expectTermination();
+  });
+});
+
+it('any exception in a watch of the store terminates the process', async () => {
+  const watch = { start: () => undefined, resume: () => undefined, stop: () => undefined, positions: () => new Map() };
+  jest.spyOn(api.store, 'watch').mockReturnValue(watch);
+  plant([watch, 'start'], new TypeError('planted'));
+  void send(['GET', '/v1/watch?key=a&wait=1'], await maker.token('shop/cart'));
+  await expectTermination();
+});
+
+it('closes a watch whose permissions cannot be rechecked after a policy change', async () => {
+  const headers = { Authorization: `Bearer ${await maker.token('shop/cart')}` };
+  const watching = api.fetch('/v1/watch?key=a', { headers });
+  await until(() => api.store.watches.length > 0);
+  api.store.watches[0]?.sink.live();
+  const response = await watching;
+  plant([Rights.prototype, 'lacking'], new TypeError('planted'));
+  gate.adopt({ mode: 'enforce', grants: [everything], issuers: [maker.known] });
+  await response.text();
+  expect([exitCodes, await exceptionCount(), api.store.watches[0]?.isStopped]).toEqual([[], 1, true]);
+});
+
+it('does not count a client that disconnects during an import', async () => {
+  const token = await maker.token('shop/cart');
+  const pushed = jest.spyOn(NdjsonLines.prototype, 'push');
+  const connection = api.connect();
+  const fields = `Host: x\r\nAuthorization: Bearer ${token}\r\nContent-Length: 100`;
+  connection.send(`POST /v1/import HTTP/1.1\r\n${fields}\r\n\r\n{`);
+  await until(() => pushed.mock.calls.length > 0);
+  connection.socket.resetAndDestroy();
+  expect(await send(status, token)).toBe(200);
+  expect([await exceptionCount(), api.logLines]).toEqual([0, []]);
+});
+
+it('counts every exception, but does not log each one', async () => {
+  const token = await maker.token('shop/cart');
+  jest.spyOn(performance, 'now').mockReturnValue(0);
+  plant([SignedTokens.prototype, 'expect'], new TypeError('planted'));
+  for (let count = 0; count < 3; count += 1) expect(await send(put, token)).toBe(500);
+  expect(await exceptionCount()).toBe(3);
+  expect(api.logLines.filter((line) => line.includes('planted'))).toHaveLength(1);
+});
