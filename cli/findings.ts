@@ -30,6 +30,8 @@ export interface StatusView {
     fewCopies: number;
     settling?: number;
   };
+  /** Only a worker gives reasons, and only its own. */
+  rejectedConfiguration?: { worker: string; kind: string; reason?: string }[];
   seenBy: string;
 }
 
@@ -88,7 +90,21 @@ export function statusFindings(status: StatusView): Finding[] {
     const fails = `no room on the disk of ${full.join(', ')}: deleting goes on, writing does not`;
     findings.push({ fails, awaits: 'room', next: isLaunched(full[0]) ? 'df -h' : logCommand(full[0]) });
   }
-  return findings;
+  return [...findings, ...rejectionFindings(status)];
+}
+
+/** Returns one finding per kind of rejected configuration. */
+function rejectionFindings({ rejectedConfiguration: all = [] }: StatusView): Finding[] {
+  const firstOfEachKind = all.filter((one) => one === all.find(({ kind }) => kind === one.kind));
+  return firstOfEachKind.map(({ worker, kind, reason }) => {
+    const workers = all.filter((other) => other.kind === kind).map((other) => other.worker);
+    const what = kind.replaceAll('_', ' ');
+    return {
+      fails: `${what} rejected by ${workers.join(', ')}${reason === undefined ? '' : `: ${reason}`}`,
+      awaits: `a corrected ${what}`,
+      next: isLaunched(worker) ? logCommand(worker) : `kubectl logs ${worker}`,
+    };
+  });
 }
 
 /** A store that is not backed up works all the same. */

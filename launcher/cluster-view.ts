@@ -17,6 +17,8 @@ export interface ClusterView {
   /** There are fewer copies than that because no more were asked for, or there are too few workers. */
   keepsFewCopies: boolean;
   workers: WorkerView[];
+  /** The kinds of configuration that at least one worker rejects. */
+  rejected?: string[];
 }
 
 const timeoutMs = 1_000;
@@ -34,7 +36,7 @@ export async function readClusterView(controllerUrl: string): Promise<ClusterVie
 
 function viewOf(status: unknown): ClusterView | null {
   if (typeof status !== 'object' || status === null) return null;
-  const { phase, awaited, partitions, workers } = status as Record<string, unknown>;
+  const { phase, awaited, partitions, workers, rejectedConfiguration = [] } = status as Record<string, unknown>;
   if (typeof partitions !== 'object' || partitions === null || !Array.isArray(workers)) return null;
   const { total, withoutQuorum, fullyReplicated, fewCopies } = partitions as Record<string, number>;
   const exists = total !== undefined && total > 0;
@@ -45,5 +47,6 @@ function viewOf(status: unknown): ClusterView | null {
     isSafe: exists && fullyReplicated === total && fewCopies === 0,
     keepsFewCopies: exists && fewCopies !== 0,
     workers: workers as WorkerView[],
+    rejected: (rejectedConfiguration as { kind: string }[]).map(({ kind }) => kind),
   };
 }

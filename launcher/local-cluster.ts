@@ -24,6 +24,8 @@ export class LocalCluster {
   private usableSince: number | null = null;
   /** It was said that any worker may be lost. */
   private saidSafe = false;
+  /** The kinds of rejected configuration that have been printed and are not corrected yet. */
+  private rejected = new Set<string>();
   private stopping = false;
   private timer: NodeJS.Timeout | undefined;
 
@@ -83,9 +85,18 @@ export class LocalCluster {
     if (this.stopping) return;
     this.view = view;
     this.show();
+    if (view !== null) this.printRejections(view);
     if (view?.isUsable !== true) return;
     if (this.ready) this.tellOnceSafe(view);
     else this.greet(view);
+  }
+
+  private printRejections(view: ClusterView): void {
+    const rejected = new Set(view.rejected);
+    for (const kind of rejected)
+      if (!this.rejected.has(kind))
+        this.display.say(`Warning: ${kind.replaceAll('_', ' ')} rejected. Run 'kvorum status' for details.`);
+    this.rejected = rejected;
   }
 
   private greet(view: ClusterView): void {

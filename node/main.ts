@@ -32,6 +32,7 @@ import { TracedStore } from './traces/traced-store.js';
 import { exposeStore } from './metrics/expose-store.js';
 import { exposeWorker } from './metrics/expose-worker.js';
 import { OpenAttempts } from './status/open-attempts.js';
+import { RejectedConfiguration } from './status/rejected-configuration.js';
 import { workerProbes, workerViews } from './status/worker-views.js';
 import { Worker } from './worker.js';
 import { LatencyHistory } from '../core/snapshot/latency-history.js';
@@ -95,6 +96,7 @@ if (values.backupCredentials !== '') process.env[credentialsVariable] = values.b
 passIdentityOn(values.backupIdentity);
 /** What the cluster says of who may do what, unless a file does. */
 const keptAccess = values.access === '' ? new AccessStore(configuration.dataDir, logger) : undefined;
+const rejected = new RejectedConfiguration();
 try {
   await run(configuration);
 } catch (error) {
@@ -149,6 +151,7 @@ async function run({ clusterId, warnings }: WorkerConfiguration): Promise<void> 
     queuedTo: (peer) => peers.loadOf(peer)?.urgentBytes ?? 0,
     controllers,
     access: keptAccess,
+    rejectedConfiguration: rejected.kinds,
     restorer,
     archives: archivesOf({ id, logger, tablePath: store.paths.table, controllers, worker: () => worker }),
     keyRestores: keyRestoresOf(configuration, controllers, () => gateway),
@@ -210,8 +213,8 @@ async function serve(
 ): Promise<void> {
   const { runId, store, worker, gateway, ticks, peers, tracer, admission } = parts;
   const { keys } = admission;
-  const tls = tlsOf(values, keys, logger);
-  const gate = gateOf(values, { keys, kept: keptAccess, metrics, logger, tls, worker });
+  const tls = tlsOf(values, keys, logger, rejected);
+  const gate = gateOf(values, { keys, kept: keptAccess, metrics, logger, rejected, tls, worker });
   let leaving = false;
   const attempts = new OpenAttempts();
   worker.onRingChange((ring) => {
@@ -228,6 +231,7 @@ async function serve(
     isLeaving: () => leaving,
     isClosed: () => gate.isClosed,
     tls,
+    rejected,
     admission,
     attempts,
     now: () => clock.now(),

@@ -8,6 +8,7 @@ import type { BackupOrder } from '../core/backup/backup-message.js';
 import type { LogOrder } from '../core/backup/log-message.js';
 import type { KeyRestoreOrder } from '../core/backup/key-restore-message.js';
 import type { AccessCopy } from '../core/protocol/access-copy.js';
+import type { ConfigurationKind } from '../core/protocol/configuration-kind.js';
 import type { ControlRequest, WorkerReport } from '../core/protocol/control-message.js';
 import type { Limits } from '../core/limits.js';
 import type { Checksum, Entry } from '../core/protocol/entry.js';
@@ -272,6 +273,8 @@ export interface WorkerOptions {
   checksum: Checksum;
   /** Left out where the cluster does not say who may do what. */
   access?: AccessKeeper;
+  /** Returns the kinds of configuration that are currently rejected. They are reported to controllers. */
+  rejectedConfiguration?: () => ConfigurationKind[];
   /** What gives the right to answer reads; leases if it is not said. */
   reads?: ReadRight;
   /** Whether writes are timed on their way; they are if it is not said. */

@@ -9,6 +9,7 @@ import { backupOrderCodec, backupReportCodec } from '../backup/backup-message.js
 import { keyRestoreOrderCodec, keyRestoreReport } from '../backup/key-restore-message.js';
 import { lossesMax } from '../ring/ring-notes.js';
 import { accessCopy } from './access-copy.js';
+import { configurationKinds } from './configuration-kind.js';
 import { identifier, messageBytesMax, storeRuns } from './message-fields.js';
 import {
   ascii,
@@ -310,6 +311,16 @@ const ringReply = struct({
 /** The document of who may do what that the worker holds; only to controllers that send it. */
 const access = struct({ storeId: identifier, bootCount: position, version: position, hash: ascii(64) });
 
+/**
+ * The kinds of configuration that the worker rejects. Sent at the start of a stream and on every change, to
+ * controllers with the `cfg` capability. It has no reasons, because the controller's status is public.
+ */
+const configuration = struct({
+  storeId: identifier,
+  bootCount: position,
+  rejected: list(word(configurationKinds), configurationKinds.length),
+});
+
 /** An encoded report of another worker, passed on as it is. */
 const relayed = struct({ worker: identifier, payload: bytes(messageBytesMax) });
 
@@ -328,6 +339,7 @@ export const workerReportCodec = tagged({
   access,
   log: struct({ report: logReportCodec }),
   keyRestore: struct({ report: keyRestoreReport }),
+  configuration,
 });
 export const workerReportFrameCodec = list(workerReportCodec, 65_536);
 export type WorkerReport = Decoded<typeof workerReportCodec>;

@@ -16,26 +16,34 @@ import { holds } from '../rules.js';
  * when it is ordered to; a controller gives such orders. `format2`: it reads data of that format. `ask`: it
  * takes questions of other workers that are no plain reads and writes. `backup`: a worker takes part in
  * backups, and in what is restored from one. `acl`: it takes the document of who may do what, or sends it.
+ * `cfg`: a controller accepts reports of rejected configuration.
  */
-export type Ability = 'orders' | 'format2' | 'ask' | 'backup' | 'acl';
+export type Ability = 'orders' | 'format2' | 'ask' | 'backup' | 'acl' | 'cfg';
 
 /** Of this release. */
-export const ownAbilities: readonly Ability[] = ['orders', 'format2', 'ask', 'backup', 'acl'];
+export const ownAbilities: readonly Ability[] = ['orders', 'format2', 'ask', 'backup', 'acl', 'cfg'];
 
 const separator = '.';
 const homeMark = '@';
 const runIdLengthMax = 128;
+/** 64 bits, as hexadecimal digits. */
+const randomLengthMin = 16;
 const homePattern = /^[\w-]{0,64}$/;
 
 export function isHome(text: string): boolean {
   return homePattern.test(text);
 }
 
-/** `home` is '' where nobody has named one. */
+/**
+ * Builds a run ID. The random part is shortened if a long home leaves too little room for it.
+ *
+ * @param home - The deployment ID, or '' if there is none.
+ */
 export function formatRunId(random: string, home: string, abilities: readonly Ability[]): string {
   assert(isHome(home), 'a home is a short text of letters, digits, _ and -');
   const parts = home === '' ? [] : [`${homeMark}${home}`];
-  const runId = [random, ...parts, ...abilities].join(separator);
+  const suffix = ['', ...parts, ...abilities].join(separator);
+  const runId = random.slice(0, Math.max(randomLengthMin, runIdLengthMax - suffix.length)) + suffix;
   assert(runId.length <= runIdLengthMax, 'a run id fits its field');
   return runId;
 }

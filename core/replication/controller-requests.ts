@@ -45,7 +45,8 @@ export class ControllerRequests {
       case 'reportAll': {
         const state = context.controllers.get(controller);
         // What was told of the store may have been lost as well.
-        if (state !== undefined) Object.assign(state, { full: true, toldOfStore: '' });
+        if (state !== undefined)
+          Object.assign(state, { full: true, toldOfStore: '', reportedConfiguration: null });
         return this.heartbeat.sendSoon();
       }
       case 'compared':

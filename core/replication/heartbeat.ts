@@ -108,6 +108,16 @@ export class Heartbeat {
       diskFull: context.diskPressure.isHigh,
     });
     state.full = false;
+    this.reportConfiguration(controller, state);
+  }
+
+  private reportConfiguration(controller: string, state: ControllerState): void {
+    const { context } = this;
+    const rejected = state.takesConfiguration ? context.rejectedConfiguration?.() : undefined;
+    if (rejected === undefined || rejected.join() === state.reportedConfiguration) return;
+    state.reportedConfiguration = rejected.join();
+    const { storeId, bootCount } = context.self;
+    context.report(controller, { type: 'configuration', storeId, bootCount, rejected });
   }
 
   private tellOfStore(controller: string, state: ControllerState): void {

@@ -50,6 +50,7 @@ export interface MachineOptions {
   measurements?: Measurements;
   /** The document of who may do what that was on the disk; left out where none is taken. */
   heldAccess?: AccessCopy | null;
+  rejectedConfiguration?: Context['rejectedConfiguration'];
   /** Durable position of the store's log. */
   position?: () => number;
   /** What waits to be sent to a peer. */
@@ -77,6 +78,7 @@ export class ReplicaMachine {
     this.queues = new QueueReads(context);
     context.reads = options.reads ?? 'lease';
     context.queuedTo = options.queuedTo ?? context.queuedTo;
+    context.rejectedConfiguration = options.rejectedConfiguration ?? null;
     this.parts = new ReplicaParts(context);
     this.ticks = new ReplicaTicks(this.parts);
     if (options.heldAccess !== undefined) this.parts.access.open(options.heldAccess);
@@ -255,6 +257,8 @@ export class ReplicaMachine {
         takesStores,
         toldOfStore: '',
         takesAccess,
+        takesConfiguration: isAble(runId, 'cfg'),
+        reportedConfiguration: null,
       });
       if (takesAccess) this.parts.access.tellController(controller);
       this.parts.heartbeat.sendSoon();

@@ -48,6 +48,15 @@ export const resourceAlerts: AlertGroup = {
       description: 'It should have been renewed by now. Once it has ended, no client connects by TLS.',
     },
     {
+      name: 'KvorumConfigurationRejected',
+      severity: 'warning',
+      holdsFor: '2m',
+      expr: `${select('kvorum_configuration_rejected')} == 1`,
+      meaning: 'a worker rejects its access policy or its TLS certificate',
+      summary: `${theProcess} rejects its {{ $labels.kind }}`,
+      description: 'The intended configuration is not in effect. The log of the worker gives the reason.',
+    },
+    {
       name: 'KvorumFileDescriptors',
       severity: 'warning',
       holdsFor: '10m',

@@ -4,14 +4,16 @@ import type { Leader } from '../../core/replication/state/leader.js';
 import type { Replica } from '../../core/replication/state/replica.js';
 import type { WorkerId } from '../../core/ring/ring-record.js';
 import type { Metrics } from '../../platform/metrics/metrics.js';
+import type { RejectedConfiguration } from '../status/rejected-configuration.js';
 import type { Worker } from '../worker.js';
-import { partitionMetrics, peerMetrics, replicationMetrics, storageMetrics } from './worker-metrics.js';
+import { accessMetrics, partitionMetrics, peerMetrics, replicationMetrics, storageMetrics } from './worker-metrics.js';
 
 export interface ShownWorker {
   id: WorkerId;
   worker: Worker;
   peers: { loadOf(peer: WorkerId): { queuedBytes: number; silentForMs: number } | null };
   isLeaving: () => boolean;
+  rejected: RejectedConfiguration;
   /** Monotonic milliseconds. */
   now: () => number;
 }
@@ -32,6 +34,9 @@ export function exposeWorker(metrics: Metrics, shown: ShownWorker): void {
       [{ kind: 'kept' }, keptBytes],
     ];
   });
+  metrics.gauge(accessMetrics.configurationRejected, () =>
+    shown.rejected.kinds().map((kind) => [{ kind }, 1] as const),
+  );
   exposeMeasured(metrics, worker);
   exposeReplicas(metrics, shown);
   exposePartitions(metrics, worker);

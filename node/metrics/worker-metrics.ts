@@ -1,4 +1,5 @@
 /** Everything that a worker measures. `docs/monitoring.md` is generated from this list. */
+import { configurationKinds } from '../../core/protocol/configuration-kind.js';
 import { batchBuckets, latencyBuckets } from '../../core/distribution.js';
 import { counter, gauge, histogram, perPartition } from '../../platform/metrics/declaration.js';
 import { processMetrics } from '../../platform/metrics/process-metrics.js';
@@ -95,6 +96,12 @@ export const accessMetrics = {
   auditLost: counter(
     'kvorum_audit_lines_lost_total',
     'Lines of the audit log that were left out because whoever reads them is too slow.',
+  ),
+  configurationRejected: gauge(
+    'kvorum_configuration_rejected',
+    '1 while the worker rejects all or part of its access policy, or its TLS certificate; otherwise 0. Its log and ' +
+      '/v1/status give the reason.',
+    { kind: configurationKinds },
   ),
   refusedDocuments: counter(
     'kvorum_access_documents_refused_total',

@@ -9,6 +9,7 @@ import type { PartitionRecord, RingRecord, WorkerId } from '../../core/ring/ring
 import { safeReplicationFactor } from '../../core/ring/replication-factor.js';
 import { partitionOf } from '../../core/ring/hash.js';
 import type { Activity } from './activity.js';
+import type { Rejection } from './rejected-configuration.js';
 
 export interface Views {
   ring(): RingRecord | null;
@@ -56,6 +57,8 @@ export interface StatusView {
   partitions: PartitionTotals;
   /** Stores that lie beside the one in use on the disk of the worker that was asked. */
   putAside: PutAsideTotals;
+  /** The configuration that the responding worker rejects. Omitted if there is none. */
+  rejectedConfiguration?: (Rejection & { worker: WorkerId })[];
   /** Whose view this is. */
   seenBy: WorkerId;
 }
@@ -99,6 +102,7 @@ export interface Perspective {
   /** Entries that a voter of this partition lacks, if this worker is its primary; else null. */
   lag(partition: number, voter: WorkerId): number | null;
   putAside: PutAsideTotals;
+  rejections?(): Rejection[];
 }
 
 /** No ordinary one takes so long. */
@@ -114,7 +118,9 @@ const noPartitions: Readonly<PartitionTotals> = {
 };
 
 export function statusView(ring: RingRecord | null, perspective: Perspective): StatusView {
-  const own = { putAside: perspective.putAside, seenBy: perspective.id };
+  const rejections = (perspective.rejections?.() ?? []).map((one) => ({ worker: perspective.id, ...one }));
+  const rejected = rejections.length === 0 ? {} : { rejectedConfiguration: rejections };
+  const own = { putAside: perspective.putAside, ...rejected, seenBy: perspective.id };
   const partitions = { ...noPartitions };
   if (ring === null) return { ringVersion: 0, phase: 'starting', workers: [], partitions, ...own };
   const workers = new Map<WorkerId, WorkerView>();

@@ -2,6 +2,7 @@
 import { readActivity } from './activity.js';
 import type { ActivitySource } from './activity.js';
 import type { OpenAttempts } from './open-attempts.js';
+import type { RejectedConfiguration } from './rejected-configuration.js';
 import { explainKey, statusView } from './status-view.js';
 import type { Views } from './status-view.js';
 import type { Perspective } from './status-view.js';
@@ -21,6 +22,7 @@ export interface Shown {
   /** It has rules to follow, and does not know them. */
   isClosed: () => boolean;
   tls: { readonly mode: TlsMode; readonly isClosed: boolean };
+  rejected: RejectedConfiguration;
   /** How it speaks with others of the cluster. */
   admission: Admission;
   /** Told of each ring that the worker takes up. */
@@ -45,11 +47,12 @@ export function workerViews(shown: Shown): Views {
   };
 }
 
-function perspectiveOf({ id, worker, pidOf, attempts, now, tls }: Shown): Perspective {
+function perspectiveOf({ id, worker, pidOf, attempts, now, tls, rejected }: Shown): Perspective {
   return {
     id,
     pid: process.pid,
     pidOf,
+    rejections: () => rejected.current(),
     isConnected: (peer) => pidOf(peer) !== null,
     attemptLastsMs: (partition) => attempts.lastsMs(partition, now()),
     get isSecure() {

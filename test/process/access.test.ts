@@ -75,7 +75,7 @@ it('ends a watch when the right is taken away, and goes on where the file is dam
   writeFileSync(file, `${grant('admin', admin, '*')}---\nkind: [`);
   await eventually('a word of the damage', () => {
     const log = readFileSync(path.join(cluster.folder, 'logs/worker-1.log'), 'utf8');
-    return Promise.resolve(log.includes('who may do what is not changed') || undefined);
+    return Promise.resolve(log.includes('access policy rejected') || undefined);
   });
   expect((await ask(0, '/v1/kv/shop%2F1', shop)).status).toBe(200);
   writeFileSync(file, grant('admin', admin, '*'));
@@ -84,6 +84,43 @@ it('ends a watch when the right is taken away, and goes on where the file is dam
     const answers = await Promise.all([0, 1, 2].map((worker) => ask(worker, '/v1/kv/shop%2F1', shop)));
     return answers.every(({ status }) => status === 401) || undefined;
   });
+});
+
+it('reports a rejected policy in the status and the metrics until it is corrected', async () => {
+  const reported = async (kinds: string[]) => {
+    const { rejectedConfiguration = [] } = await cluster.status();
+    return rejectedConfiguration.map(({ kind }) => kind).join() === kinds.join() || undefined;
+  };
+  const ownView = async () => (await ask(0, '/v1/status', admin)).json();
+  const metrics = async () => (await ask(0, '/metrics', null)).text();
+  writeFileSync(file, whole.replace(/view\]\}\]\n$/, 'peek]}]\n'));
+  await eventually('three reports', () => reported(['access_policy', 'access_policy', 'access_policy']));
+  expect(JSON.stringify(await cluster.status())).not.toContain('peek');
+  expect(await ownView()).toMatchObject({
+    rejectedConfiguration: [{ worker: 'worker-1', kind: 'access_policy', reason: expect.stringContaining('peek') }],
+  });
+  expect(await metrics()).toContain('kvorum_configuration_rejected{kind="access_policy"} 1');
+  expect(command(admin, 'status').stdout).toMatch(/access policy rejected by worker-1: .*peek/);
+  expect(command(admin, 'status', '--controller', cluster.controller).stdout).toContain(
+    'access policy rejected by worker-1, worker-2, worker-3\n',
+  );
+  await eventually('the warning of the launcher', () =>
+    Promise.resolve(cluster.output.includes('Warning: access policy rejected') || undefined),
+  );
+  writeFileSync(file, whole);
+  await eventually('the reports to clear', () => reported([]));
+  expect(await ownView()).not.toHaveProperty('rejectedConfiguration');
+  expect(await metrics()).toContain('kvorum_configuration_rejected{kind="access_policy"} 0');
+});
+
+it('rejects all tokens while the file is deleted', async () => {
+  const status = (wanted: number) => async () =>
+    (await ask(0, '/v1/kv/shop%2F1', admin)).status === wanted || undefined;
+  rmSync(file);
+  await eventually('the revocation', status(401));
+  writeFileSync(file, whole);
+  await eventually('the token to work again', status(200));
+  expect((await ask(0, '/v1/kv/shop%2F1', shop)).status).toBe(200);
 });
 
 it('is closed, and not open, where a worker starts without rules that it can read', async () => {

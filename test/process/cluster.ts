@@ -35,6 +35,7 @@ export interface ClusterState {
     fewCopies: number;
     moving: number;
   };
+  rejectedConfiguration?: { worker: string; kind: string }[];
 }
 
 export interface Placement {

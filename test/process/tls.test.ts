@@ -1,10 +1,12 @@
 /** `npm start -- --tls`, as people and programs use it. */
 import { spawnSync } from 'node:child_process';
+import { readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { afterAll, beforeAll, expect, it, jest } from '@jest/globals';
 import type { AgentFetch } from '../../cli/agent-fetch.js';
 import { fetchWithCa } from '../../cli/ca-fetch.js';
+import { newAuthority } from '../../platform/tls/own-authority.js';
 import { eventually, ProcessCluster } from './cluster.js';
 
 jest.setTimeout(600_000);
@@ -50,4 +52,18 @@ it('shows where keys are as before, by addresses that work', async () => {
     });
   const { workers } = await cluster.status();
   expect(workers.map((worker) => worker.url)).toEqual([0, 1, 2].map(url));
+});
+
+it('keeps serving after a certificate is rejected, and reports it until it is corrected', async () => {
+  const keyFile = path.join(cluster.folder, 'tls/tls.key');
+  const key = readFileSync(keyFile);
+  const reported = async () =>
+    (await cluster.status()).rejectedConfiguration?.find(({ worker }) => worker === 'worker-1');
+  const metrics = async () => (await ask(0, '/metrics')).text();
+  writeFileSync(keyFile, newAuthority('Other', Date.now()).key);
+  expect(await eventually('the report', reported)).toEqual({ worker: 'worker-1', kind: 'certificate' });
+  expect(await metrics()).toContain('kvorum_configuration_rejected{kind="certificate"} 1');
+  writeFileSync(keyFile, key);
+  await eventually('the report to clear', async () => (await reported()) === undefined || undefined);
+  expect(await metrics()).toContain('kvorum_configuration_rejected{kind="certificate"} 0');
 });

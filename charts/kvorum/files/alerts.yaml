@@ -303,6 +303,16 @@ groups:
           summary: The certificate of {{ $labels.instance }} of {{ $labels.namespace }}/{{ $labels.cluster }} ends soon
           description: It should have been renewed by now. Once it has ended, no client connects by TLS.
           runbook_url: docs/runbooks/KvorumCertificateEnds.md
+      - alert: KvorumConfigurationRejected
+        expr: |-
+          kvorum_configuration_rejected{cluster!=""} == 1
+        for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} of {{ $labels.namespace }}/{{ $labels.cluster }} rejects its {{ $labels.kind }}"
+          description: The intended configuration is not in effect. The log of the worker gives the reason.
+          runbook_url: docs/runbooks/KvorumConfigurationRejected.md
       - alert: KvorumFileDescriptors
         expr: |-
           process_open_fds{cluster!=""} / process_max_fds{cluster!=""} > 0.8

@@ -4,6 +4,7 @@
  */
 import { httpUrl } from '../../address.js';
 import { safeReplicationFactor } from '../../ring/replication-factor.js';
+import type { ConfigurationKind } from '../../protocol/configuration-kind.js';
 import { putAsideTotals } from '../../protocol/put-aside.js';
 import type { PutAsideTotals } from '../../protocol/put-aside.js';
 import { isLossAccepted, rollbackTo } from '../../ring/ring-record.js';
@@ -69,6 +70,17 @@ export interface ClusterStatus {
   acceptableLoss: LossStatus | null;
   /** The earliest release that can take over; null while there is no ring that says so. */
   rollbackTo: string | null;
+  /** The configuration that running workers reject. Omitted if there is none. */
+  rejectedConfiguration?: { worker: WorkerId; kind: ConfigurationKind }[];
+}
+
+function rejectionsOf(workers: WorkerDirectory): Pick<ClusterStatus, 'rejectedConfiguration'> {
+  const rejections = workers
+    .all()
+    .filter(({ liveness }) => liveness !== 'dead')
+    .sort((a, b) => (a.id < b.id ? -1 : 1))
+    .flatMap(({ id, rejectedConfiguration }) => rejectedConfiguration.map((kind) => ({ worker: id, kind })));
+  return rejections.length === 0 ? {} : { rejectedConfiguration: rejections };
 }
 
 function workerStatuses(record: RingRecord | null, workers: WorkerDirectory): WorkerStatus[] {
@@ -264,7 +276,8 @@ export function statusOf(controllerView: ControllerView): ClusterStatus {
   const acceptableLoss = lossStatus(findAcceptableLoss(view));
   words.awaited += acceptanceOf(acceptableLoss);
   const shape = { ringVersion, epochCounter, partitionCount, replicationFactor };
-  return { ...shape, ...words, workers, partitions, acceptableLoss, rollbackTo: rollbackTo(record) };
+  const status = { ...shape, ...words, workers, partitions, acceptableLoss, rollbackTo: rollbackTo(record) };
+  return { ...status, ...rejectionsOf(view.workers) };
 }
 
 /** While there is no ring, or none that can be acted on. */
@@ -282,5 +295,6 @@ function statusWithoutRing(controllerView: ControllerView): ClusterStatus {
     partitions: noPartitions,
     acceptableLoss,
     rollbackTo: record === null ? null : rollbackTo(record),
+    ...rejectionsOf(workers),
   };
 }

@@ -2,6 +2,7 @@
  * What the controller knows of each worker: from the platform, from its stream, from its reports. Facts
  * alone; whether a worker counts as alive is the failure detector's to say.
  */
+import type { ConfigurationKind } from '../../protocol/configuration-kind.js';
 import type { ReplicaReport, WorkerReportOf } from '../../protocol/control-message.js';
 import { isAble } from '../../protocol/run-id.js';
 import type { Identity, WorkerId } from '../../ring/ring-record.js';
@@ -34,6 +35,8 @@ export interface WorkerFacts {
   access: { version: number; hash: string } | null;
   /** When this run of it was sent one last. */
   accessSentAt: number;
+  /** The kinds of configuration that it rejects, as last reported by this run. */
+  rejectedConfiguration: readonly ConfigurationKind[];
   /** All its replicas are known, for this run of it. */
   complete: boolean;
   /** What it had promised before was held against the document. */
@@ -80,6 +83,7 @@ function newFacts(id: WorkerId, now: number): WorkerFacts {
     ringSentAt: -Infinity,
     access: null,
     accessSentAt: -Infinity,
+    rejectedConfiguration: [],
     complete: false,
     compared: false,
     completeReports: 0,
@@ -165,6 +169,7 @@ export function identify(facts: WorkerFacts, storeId: string, bootCount: number)
   facts.ringVersion = 0;
   facts.access = null;
   facts.accessSentAt = -Infinity;
+  facts.rejectedConfiguration = [];
   facts.store = null;
   facts.doubt = '';
   facts.isOfAnotherCluster = false;

@@ -77,6 +77,9 @@ export class WorkerEvents {
       case 'access':
         facts.access = { version: report.version, hash: report.hash };
         return;
+      case 'configuration':
+        facts.rejectedConfiguration = report.rejected;
+        return;
       case 'fenced':
         document.sawPromises(facts, 0, report.items, now);
         reconfigurations.answered(id, report, now);

@@ -2,6 +2,7 @@
  * What the parts of the replica machine share: who this worker is, the time of the step, the ring, the
  * replicas, and the list of effects that the step leaves behind. No part keeps state elsewhere.
  */
+import type { ConfigurationKind } from '../../protocol/configuration-kind.js';
 import { assert } from '../../assert.js';
 import type { Limits } from '../../limits.js';
 import type { Checksum, Entry } from '../../protocol/entry.js';
@@ -62,6 +63,10 @@ export interface ControllerState {
   toldOfStore: string;
   /** It sends the document of who may do what, and wants to hear which one is here. */
   takesAccess: boolean;
+  /** It accepts reports of rejected configuration. */
+  takesConfiguration: boolean;
+  /** The rejected kinds that were last reported to it, joined by commas; null before the first report. */
+  reportedConfiguration: string | null;
 }
 
 export interface Self extends PrimaryIdentity {
@@ -71,6 +76,8 @@ export interface Self extends PrimaryIdentity {
 const seldomMs = 60_000;
 
 export class Context {
+  /** Returns the kinds of configuration that this worker rejects; null if it reports none. */
+  rejectedConfiguration: (() => ConfigurationKind[]) | null = null;
   now = 0;
   wall = 0;
   /** Of all the time up to this step, that in which the process was awake. */

@@ -3,6 +3,7 @@
  * Without null, `anyOf` and lists of types, which generators of clients read each in its own way.
  */
 import { errorKinds } from '../../../core/errors.js';
+import { configurationKinds } from '../../../core/protocol/configuration-kind.js';
 
 /** Epochs and bytes outgrow 32 bits. */
 const integer = { type: 'integer', format: 'int64' } as const;
@@ -287,8 +288,13 @@ export const schemas = {
         keptBytes: count,
       }),
     },
+    rejectedConfiguration: {
+      type: 'array',
+      description: 'The configuration that the responding worker rejects. Omitted if there is none.',
+      items: object({ worker: text, kind: oneOf(...configurationKinds), reason: text }),
+    },
     seenBy: text,
-  }),
+  }, ['rejectedConfiguration']),
   Activity: object(
     {
       worker: text,

@@ -4,19 +4,21 @@ import type { TlsValues } from '../../../platform/configuration/tls-settings.js'
 import type { Logger } from '../../../platform/logger.js';
 import type { ClusterKeys } from '../../../platform/stream/cluster-keys.js';
 import { ServerCertificate } from '../../../platform/tls/server-certificate.js';
+import type { RejectedConfiguration } from '../../status/rejected-configuration.js';
 import { ClientTls } from './client-tls.js';
 
 const plainToldMs = 60_000;
 
 /** `keys`: of the cluster; null if it has none. */
-export function tlsOf(values: TlsValues, keys: ClusterKeys | null, logger: Logger): ClientTls {
+export function tlsOf(values: TlsValues, keys: ClusterKeys | null, logger: Logger, rejected: RejectedConfiguration): ClientTls {
   const certificate = values.tlsCert === '' ? null : new ServerCertificate(values, keys);
   const tls = new ClientTls(tlsModeOf(values), certificate, keys);
+  rejected.track('certificate', () => (tls.mode === 'none' ? '' : (certificate?.problem ?? '')));
   certificate?.follow({
     changed: (endsAt) => logger.info('certificate for clients', { endsAt: new Date(endsAt).toISOString() }),
     refused(reason) {
       const isFirst = certificate.context === null;
-      logger.warn(isFirst ? 'clients cannot use TLS yet' : 'certificate not changed', { reason });
+      logger.warn(isFirst ? 'clients cannot use TLS yet' : 'certificate rejected; keeping the previous one', { reason });
     },
   });
   setInterval(() => {

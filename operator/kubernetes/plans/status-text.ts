@@ -307,6 +307,11 @@ function troubleOf(facts: StatusFacts): { reason: string; message: string } | nu
   if (counts !== undefined && counts.underReplicated > 0) {
     return { reason: 'UnderReplicated', message: `${counts.underReplicated} partitions lack a replica` };
   }
+  const [rejected] = controller?.status.rejectedConfiguration ?? [];
+  if (rejected !== undefined) {
+    const what = rejected.kind === 'certificate' ? 'the TLS certificate' : 'all or part of the access policy';
+    return { reason: 'ConfigurationRejected', message: `${rejected.worker} rejects ${what}; see its log` };
+  }
   if (refusals[0] !== undefined) return { reason: 'Refused', message: refusals.join('; ') };
   if (counts !== undefined && counts.fewCopies > 0 && controller?.ring) {
     const remedy = 'Three copies take three workers, and a replicationFactor of 3 or none';

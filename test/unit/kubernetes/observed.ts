@@ -1,6 +1,6 @@
 /** Observations for the planner, built from little. */
 import { noPartitions } from '../../../core/control/status/cluster-status.js';
-import type { WorkerStatus } from '../../../core/control/status/cluster-status.js';
+import type { ClusterStatus, WorkerStatus } from '../../../core/control/status/cluster-status.js';
 import type { BackupSnapshot } from '../../../core/snapshot/cluster-snapshot.js';
 import type { RingRecord } from '../../../core/ring/ring-record.js';
 import type {
@@ -39,6 +39,7 @@ export interface Sketch {
   settling?: number;
   settled?: boolean;
   noRing?: boolean;
+  rejectedConfiguration?: ClusterStatus['rejectedConfiguration'];
   zones?: Record<string, string>;
   claims?: VolumeClaim[];
   claimServers?: StatefulSet[];
@@ -78,6 +79,7 @@ export function observed(sketch: Sketch): Observation {
         replicationFactor: 3,
         phase: '',
         awaited: 'something',
+        rejectedConfiguration: sketch.rejectedConfiguration,
         workers: workers.map((worker, ordinal) => statusOf(worker, ordinal)),
         partitions: noRing
           ? noPartitions

@@ -31,6 +31,16 @@ describe('the status', () => {
     });
   });
 
+  it.each([
+    ['certificate', 'the TLS certificate'],
+    ['access_policy', 'the access policy'],
+  ] as const)('is degraded while a worker rejects its %s', (kind, text) => {
+    expect(told({ rejectedConfiguration: [{ worker: 'kv-worker-1', kind }] })).toMatchObject({
+      bad: 'True',
+      degraded: expect.stringMatching(`^kv-worker-1 rejects .*${text}`),
+    });
+  });
+
   it('tells of a replica that is missing besides them', () => {
     expect(told({ underReplicated: 3, settling: 2 })).toMatchObject({
       phase: 'Repairing',

@@ -1,12 +1,18 @@
 import { describe, expect, it } from '@jest/globals';
 import { breakRule, mendRules } from '../../../core/rules.js';
-import { formatRunId, homeOfRun, isAble, isSameHome } from '../../../core/protocol/run-id.js';
+import { formatRunId, homeOfRun, isAble, isSameHome, ownAbilities } from '../../../core/protocol/run-id.js';
 
 describe('the id of a run', () => {
   it('tells home and abilities', () => {
     const runId = formatRunId('3f9c', 'd7c1-77', ['orders']);
     expect(runId).toBe('3f9c.@d7c1-77.orders');
     expect([homeOfRun(runId), isAble(runId, 'orders')]).toEqual(['d7c1-77', true]);
+  });
+
+  it('fits its wire field with the longest home and all capabilities', () => {
+    const runId = formatRunId('f'.repeat(32), 'h'.repeat(64), ownAbilities);
+    expect([runId.length, homeOfRun(runId)]).toEqual([128, 'h'.repeat(64)]);
+    expect(ownAbilities.filter((ability) => !isAble(runId, ability))).toEqual([]);
   });
 
   it.each(['', '3f9c', 'orders'])('of a program that knows nothing of them (%j) tells neither', (runId) => {

@@ -2,6 +2,7 @@
  * One worker whose disk, peers and controller are played by the test: commands of the log wait until the test
  * answers them, what it sends is looked at as it is, and time stands still until the test moves it.
  */
+import type { ConfigurationKind } from '../../../core/protocol/configuration-kind.js';
 import { assert } from '../../../core/assert.js';
 import { defaultLimits } from '../../../core/limits.js';
 import type { Limits } from '../../../core/limits.js';
@@ -83,6 +84,8 @@ export class ScriptedWorker {
   readonly fenced: WorkerReportOf<'fenced'>[] = [];
   /** Versions of the document of who may do what, as controllers are told. */
   readonly toldAccess: number[] = [];
+  readonly rejectedConfiguration: ConfigurationKind[] = [];
+  readonly configurationReports: ConfigurationKind[][] = [];
   readonly marks: WorkerReportOf<'mark'>[] = [];
   readonly restores: WorkerReportOf<'restore'>[] = [];
   restoresAsked = 0;
@@ -104,6 +107,7 @@ export class ScriptedWorker {
     this.worker = new Worker({
       reads,
       access,
+      rejectedConfiguration: () => [...this.rejectedConfiguration],
       id: 'a',
       clusterId: 'test',
       runId: 'run',
@@ -134,6 +138,7 @@ export class ScriptedWorker {
           if (report.type === 'store') this.storeReports.push(report);
           if (report.type === 'fenced') this.fenced.push(report);
           if (report.type === 'access') this.toldAccess.push(report.version);
+          if (report.type === 'configuration') this.configurationReports.push(report.rejected);
           if (report.type === 'mark') this.marks.push(report);
           if (report.type === 'restore') this.restores.push(report);
         },

@@ -81,3 +81,16 @@ describe('heartbeats of a worker at rest', () => {
     }
   });
 });
+
+it.each([
+  ['on each change', 'run.orders.cfg', [[], ['certificate'], []]],
+  ['never to a controller that cannot decode the report', 'run.orders.acl', []],
+])('rejected configuration is reported %s', (_when, runId, reports) => {
+  const a = new ScriptedWorker();
+  a.worker.controllerConnected('controller', runId);
+  a.rejectedConfiguration.push('certificate');
+  a.pass(4 * heartbeatMs);
+  a.rejectedConfiguration.pop();
+  a.pass(4 * heartbeatMs);
+  expect(a.configurationReports).toEqual(reports);
+});

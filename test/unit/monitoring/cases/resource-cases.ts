@@ -8,6 +8,7 @@ const free = of('kvorum_disk_free_bytes', worker);
 const size = of('kvorum_disk_size_bytes', worker);
 const open = of('process_open_fds', worker);
 const certificate = of('kvorum_certificate_end_timestamp_seconds', worker);
+const rejected = of('kvorum_configuration_rejected', { ...worker, kind: 'certificate' });
 const most = of('process_max_fds', worker);
 
 export const resourceCases: Record<string, AlertCases> = {
@@ -52,6 +53,16 @@ export const resourceCases: Record<string, AlertCases> = {
       description: 'It should have been renewed by now. Once it has ended, no client connects by TLS.',
     },
     silent: { series: { [certificate]: steady(30 * 86_400 + 7_200) }, at: '65m' },
+  },
+  KvorumConfigurationRejected: {
+    fires: {
+      series: { [rejected]: steady(1) },
+      at: '3m',
+      labels: { ...worker, kind: 'certificate' },
+      summary: 'kv-worker-0 of shop/kv rejects its certificate',
+      description: 'The intended configuration is not in effect. The log of the worker gives the reason.',
+    },
+    silent: { series: { [rejected]: '1 1 1 0' }, at: '3m' },
   },
   KvorumFileDescriptors: {
     fires: {
