@@ -36,7 +36,13 @@ export async function readClusterView(controllerUrl: string): Promise<ClusterVie
 
 function viewOf(status: unknown): ClusterView | null {
   if (typeof status !== 'object' || status === null) return null;
-  const { phase, awaited, partitions, workers, rejectedConfiguration = [] } = status as Record<string, unknown>;
+  const {
+    phase,
+    awaited,
+    partitions,
+    workers,
+    rejectedConfiguration = [],
+  } = status as Record<string, unknown>;
   if (typeof partitions !== 'object' || partitions === null || !Array.isArray(workers)) return null;
   const { total, withoutQuorum, fullyReplicated, fewCopies } = partitions as Record<string, number>;
   const exists = total !== undefined && total > 0;

@@ -150,8 +150,7 @@ async function run({ clusterId, warnings }: WorkerConfiguration): Promise<void> 
     peers,
     queuedTo: (peer) => peers.loadOf(peer)?.urgentBytes ?? 0,
     controllers,
-    access: keptAccess,
-    rejectedConfiguration: rejected.kinds,
+    ...{ access: keptAccess, rejectedConfiguration: rejected.kinds },
     restorer,
     archives: archivesOf({ id, logger, tablePath: store.paths.table, controllers, worker: () => worker }),
     keyRestores: keyRestoresOf(configuration, controllers, () => gateway),
@@ -261,7 +260,11 @@ async function serve(
   const peerPort = await listener.listen({ host, port: values.peerPort });
   const port = await listenOn(api.server, host, values.port);
   if (values.opsPort > 0) {
-    await listenOn(createOpsServer({ probes: workerProbes(shown), metrics }, api.faults), host, values.opsPort);
+    await listenOn(
+      createOpsServer({ probes: workerProbes(shown), metrics }, api.faults),
+      host,
+      values.opsPort,
+    );
   }
   worker.start();
   ticks.start();

@@ -68,7 +68,7 @@ export async function refuseToStart(logger: Logger, reason: string, mayPass = fa
   process.exit(mayPass && process.send !== undefined ? failureExitCode : configurationExitCode);
 }
 
-/** Terminates the process on any uncaught exception or rejection, since its state can no longer be trusted. */
+/** Terminates the process on any uncaught exception or rejection, since its state cannot be trusted. */
 export function endOnFailure(logger: Logger): void {
   const end = (error: unknown) => failProcess(logger, error);
   process.on('uncaughtException', end);

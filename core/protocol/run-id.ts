@@ -35,7 +35,7 @@ export function isHome(text: string): boolean {
 }
 
 /**
- * Builds a run ID. The random part is shortened if a long home leaves too little room for it.
+ * Builds a run ID. The random part is shortened if a long home would exceed the maximum length.
  *
  * @param home - The deployment ID, or '' if there is none.
  */

@@ -6,7 +6,13 @@ import type { WorkerId } from '../../core/ring/ring-record.js';
 import type { Metrics } from '../../platform/metrics/metrics.js';
 import type { RejectedConfiguration } from '../status/rejected-configuration.js';
 import type { Worker } from '../worker.js';
-import { accessMetrics, partitionMetrics, peerMetrics, replicationMetrics, storageMetrics } from './worker-metrics.js';
+import {
+  accessMetrics,
+  partitionMetrics,
+  peerMetrics,
+  replicationMetrics,
+  storageMetrics,
+} from './worker-metrics.js';
 
 export interface ShownWorker {
   id: WorkerId;

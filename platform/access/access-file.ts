@@ -13,7 +13,7 @@ import { readFileSync, statSync } from 'node:fs';
 import { AccessDocumentError, parseAccess, parseDocuments } from './access-document.js';
 import type { Grant, ParsedDocuments } from './access-document.js';
 
-const lookMs = 500;
+const pollMs = 500;
 
 export interface AccessFileState {
   /** The grants that are in effect. */
@@ -69,12 +69,12 @@ function retained(previous: readonly Grant[], { grants, rejected }: ParsedDocume
 export function followAccessFile(
   file: string,
   changed: (state: AccessFileState) => void,
-  intervalMs = lookMs,
+  intervalMs = pollMs,
 ): () => void {
   let current: Load = { grants: [], problem: '', shouldRetry: false };
   let loaded = '';
   let seen = '';
-  const look = () => {
+  const poll = () => {
     const state = stateOf(file);
     // A file that is still being written can look complete.
     const isSettled = state === seen || loaded === '';
@@ -86,8 +86,8 @@ export function followAccessFile(
     current = next;
     if (!isRepeated) changed(next);
   };
-  look();
-  const timer = setInterval(look, intervalMs).unref();
+  poll();
+  const timer = setInterval(poll, intervalMs).unref();
   return () => clearInterval(timer);
 }
 

@@ -21,8 +21,7 @@ export function fieldsIn(
   path: string,
   known: readonly string[] | null,
 ): Fields {
-  if (!isFields(value))
-    throw new AccessDocumentError(`${where}${path} is missing, or has no fields`);
+  if (!isFields(value)) throw new AccessDocumentError(`${where}${path} is missing, or has no fields`);
   const unknown = Object.keys(value).find((name) => known?.includes(name) === false);
   if (unknown === undefined) return value;
   throw new AccessDocumentError(
@@ -52,7 +51,7 @@ export function textIn(
   throw new AccessDocumentError(`${where}${path} is not ${expected}`);
 }
 
-/** Describes a value for an error message. Collections are not serialized: they can be cyclic or very deep. */
+/** Describes a value for an error message. Collections are not serialized: they can be cyclic or deep. */
 export function json(value: unknown): string {
   if (value === undefined) return 'nothing';
   if (typeof value === 'object' && value !== null) return Array.isArray(value) ? 'a list' : 'an object';

@@ -1,4 +1,4 @@
-/** Validation of JSON Web Key Sets (RFC 7517), as published by token issuers and stored in access policies. */
+/** Validation of JSON Web Key Sets (RFC 7517), as published by token issuers and stored in policies. */
 import { isFields } from './document-fields.js';
 import type { PublicKey } from './signed-tokens.js';
 

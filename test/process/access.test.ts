@@ -97,7 +97,9 @@ it('reports a rejected policy in the status and the metrics until it is correcte
   await eventually('three reports', () => reported(['access_policy', 'access_policy', 'access_policy']));
   expect(JSON.stringify(await cluster.status())).not.toContain('peek');
   expect(await ownView()).toMatchObject({
-    rejectedConfiguration: [{ worker: 'worker-1', kind: 'access_policy', reason: expect.stringContaining('peek') }],
+    rejectedConfiguration: [
+      { worker: 'worker-1', kind: 'access_policy', reason: expect.stringContaining('peek') },
+    ],
   });
   expect(await metrics()).toContain('kvorum_configuration_rejected{kind="access_policy"} 1');
   expect(command(admin, 'status').stdout).toMatch(/access policy rejected by worker-1: .*peek/);

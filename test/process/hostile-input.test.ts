@@ -71,7 +71,15 @@ it.each<[string, unknown]>([
   ['/v1/batch', [{ op: 'delete', key, ifMatch: '*' }]],
   ['/v1/batch', [{ op: 'renew', key, ttl: 5, ifMatch: '*' }]],
   ['/v1/txn', { if: [{ key, version: '1-1' }], read: [key] }],
-  ['/v1/txn', { if: [{ key, absent: true }, { key, exists: true }] }],
+  [
+    '/v1/txn',
+    {
+      if: [
+        { key, absent: true },
+        { key, exists: true },
+      ],
+    },
+  ],
   ['/v1/txn', { do: [{ op: 'put', ...row }] }],
   ['/v1/txn', { do: [{ op: 'delete', key }] }],
   ['/v1/txn', { do: [{ op: 'increment', key: '{t}n', by: 1, min: 0, max: 1e15 }] }],
@@ -122,7 +130,13 @@ it.each<[string, string, Fields?]>([
   for (const [parameter, name = ''] of target.matchAll(/([?&]\w+=)[^&]*/g)) {
     // A long poll for a valid number of seconds would only wait.
     const values = parameterValues.filter((value) => name !== '&wait=' || !/^\d\d?$/.test(value));
-    const attempt = (value: string) => check(method, target.replace(parameter, () => name + value), '', fields);
+    const attempt = (value: string) =>
+      check(
+        method,
+        target.replace(parameter, () => name + value),
+        '',
+        fields,
+      );
     expect([name, await failures(values, attempt)]).toEqual([name, []]);
   }
 });
@@ -130,7 +144,12 @@ it.each<[string, string, Fields?]>([
 it.each(['Content-Type', 'If-Match', 'If-None-Match', 'Idempotency-Key', 'traceparent', 'X-Request-Id'])(
   'PUT with every value in %s',
   async (name) => {
-    const values = [...parameterValues, ...Object.values(hostileValues({ depth: 100 })), 'a/b;\xff', '"\xff"'];
+    const values = [
+      ...parameterValues,
+      ...Object.values(hostileValues({ depth: 100 })),
+      'a/b;\xff',
+      '"\xff"',
+    ];
     const attempt = (value: string) => check('PUT', '/v1/kv/h', 'v', { [name]: value });
     expect(await failures(values, attempt)).toEqual([]);
   },
@@ -143,8 +162,21 @@ it.each(['prefix=', 'key={t}a'])('a watch of %s with every field of its cursor r
   await check('PUT', `/v1/kv?key=${key}`, 'v');
   const [prefix = '', encoded = ''] = cursor.split('.');
   // The cursor is a sequence of variable-length integers, each of which ends with a byte below 0x80.
-  const fields: string[] = Buffer.from(encoded, 'base64url').toString('hex').match(/(?:[89a-f].)*[0-7]./g) ?? [];
-  const integers = ['', '00', '01', '7f', 'ffff03', 'ffffffff1f', 'ffffffffffffff0f', `${'ff'.repeat(200)}01`, 'ff'];
+  const fields: string[] =
+    Buffer.from(encoded, 'base64url')
+      .toString('hex')
+      .match(/(?:[89a-f].)*[0-7]./g) ?? [];
+  const integers = [
+    '',
+    '00',
+    '01',
+    '7f',
+    'ffff03',
+    'ffffffff1f',
+    'ffffffffffffff0f',
+    `${'ff'.repeat(200)}01`,
+    'ff',
+  ];
   const cursors = fields.flatMap((_field, at) =>
     integers.map((integer) => Buffer.from(fields.with(at, integer).join(''), 'hex').toString('base64url')),
   );

@@ -58,7 +58,7 @@ export function hostileValues({ depth = 10_000 }: MutationOptions = {}): Record<
   };
 }
 
-/** Members that are added to every object: an unknown name, and names that collide with `Object.prototype`. */
+/** Members added to every object: an unknown name, and names that collide with `Object.prototype`. */
 const extraMembers = [
   '"unknown":1',
   '"__proto__":{"polluted":true}',
@@ -122,5 +122,6 @@ function* mutate(value: unknown, path: string, values: readonly [string, string]
       yield { label, text: enclose([...before, prefix + text, ...after]) };
   }
   if (isArray) return;
-  for (const member of extraMembers) yield { label: `${path} + ${member}`, text: enclose([...parts, member]) };
+  for (const member of extraMembers)
+    yield { label: `${path} + ${member}`, text: enclose([...parts, member]) };
 }

@@ -249,52 +249,56 @@ export const schemas = {
     browse: { ...text, description: 'A page for people.' },
     links: { type: 'array', items: text },
   }),
-  Status: object({
-    ringVersion: count,
-    phase: oneOf('starting', 'ready', 'degraded', 'unavailable'),
-    workers: {
-      type: 'array',
-      items: object(
-        {
-          id: text,
-          url: text,
-          pid: { ...count, description: 'Of this worker and of those that are connected to it.' },
-          state: oneOf('up', 'unreachable', 'draining'),
-          zone: text,
-          primaries: count,
-          replicas: count,
-        },
-        ['pid'],
-      ),
-    },
-    partitions: object({
-      total: count,
-      fullyReplicated: count,
-      underReplicated: count,
-      withoutQuorum: count,
-      fewCopies: { ...count, description: 'Kept by fewer than three workers, whatever was asked for.' },
-      moving: count,
-    }),
-    putAside: {
-      description:
-        'Stores that lie beside the one in use on the disk of the worker that was asked, because they could not be believed.',
-      ...object({
-        stores: count,
-        bytes: count,
-        keptStores: {
-          ...count,
-          description: 'Those among them that may hold what no other store has. Only a person deletes them.',
-        },
-        keptBytes: count,
+  Status: object(
+    {
+      ringVersion: count,
+      phase: oneOf('starting', 'ready', 'degraded', 'unavailable'),
+      workers: {
+        type: 'array',
+        items: object(
+          {
+            id: text,
+            url: text,
+            pid: { ...count, description: 'Of this worker and of those that are connected to it.' },
+            state: oneOf('up', 'unreachable', 'draining'),
+            zone: text,
+            primaries: count,
+            replicas: count,
+          },
+          ['pid'],
+        ),
+      },
+      partitions: object({
+        total: count,
+        fullyReplicated: count,
+        underReplicated: count,
+        withoutQuorum: count,
+        fewCopies: { ...count, description: 'Kept by fewer than three workers, whatever was asked for.' },
+        moving: count,
       }),
+      putAside: {
+        description:
+          'Stores that lie beside the one in use on the disk of the worker that was asked, because they could not be believed.',
+        ...object({
+          stores: count,
+          bytes: count,
+          keptStores: {
+            ...count,
+            description:
+              'Those among them that may hold what no other store has. Only a person deletes them.',
+          },
+          keptBytes: count,
+        }),
+      },
+      rejectedConfiguration: {
+        type: 'array',
+        description: 'The configuration that the responding worker rejects. Omitted if there is none.',
+        items: object({ worker: text, kind: oneOf(...configurationKinds), reason: text }),
+      },
+      seenBy: text,
     },
-    rejectedConfiguration: {
-      type: 'array',
-      description: 'The configuration that the responding worker rejects. Omitted if there is none.',
-      items: object({ worker: text, kind: oneOf(...configurationKinds), reason: text }),
-    },
-    seenBy: text,
-  }, ['rejectedConfiguration']),
+    ['rejectedConfiguration'],
+  ),
   Activity: object(
     {
       worker: text,

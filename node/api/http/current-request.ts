@@ -19,7 +19,10 @@ import { usableRequestId } from '../request-identity.js';
 import type { ConnectionContext } from './connection-context.js';
 import type { RequestHead } from './request-head.js';
 
-type Context = Pick<ConnectionContext<never>, 'gate' | 'guard' | 'tls' | 'door' | 'faults' | 'failed' | 'refused'>;
+type Context = Pick<
+  ConnectionContext<never>,
+  'gate' | 'guard' | 'tls' | 'door' | 'faults' | 'failed' | 'refused'
+>;
 
 export class CurrentRequest implements Visit {
   method = '';

@@ -10,7 +10,12 @@ import { ClientTls } from './client-tls.js';
 const plainToldMs = 60_000;
 
 /** `keys`: of the cluster; null if it has none. */
-export function tlsOf(values: TlsValues, keys: ClusterKeys | null, logger: Logger, rejected: RejectedConfiguration): ClientTls {
+export function tlsOf(
+  values: TlsValues,
+  keys: ClusterKeys | null,
+  logger: Logger,
+  rejected: RejectedConfiguration,
+): ClientTls {
   const certificate = values.tlsCert === '' ? null : new ServerCertificate(values, keys);
   const tls = new ClientTls(tlsModeOf(values), certificate, keys);
   rejected.track('certificate', () => (tls.mode === 'none' ? '' : (certificate?.problem ?? '')));
@@ -18,7 +23,9 @@ export function tlsOf(values: TlsValues, keys: ClusterKeys | null, logger: Logge
     changed: (endsAt) => logger.info('certificate for clients', { endsAt: new Date(endsAt).toISOString() }),
     refused(reason) {
       const isFirst = certificate.context === null;
-      logger.warn(isFirst ? 'clients cannot use TLS yet' : 'certificate rejected; keeping the previous one', { reason });
+      logger.warn(isFirst ? 'clients cannot use TLS yet' : 'certificate rejected; keeping the previous one', {
+        reason,
+      });
     },
   });
   setInterval(() => {

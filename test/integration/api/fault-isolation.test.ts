@@ -111,28 +111,36 @@ describe.each<[string, Method, Request, number]>([
   });
 });
 
-describe.each(['new', 'known'])('with a %s token, any exception in the store terminates the process', (kind) => {
-  it.each<[string, string, Request]>([
-    ['PUT', 'write', put],
-    ['PUT with a large body', 'write', largePut],
-    ['GET', 'read', ['GET', '/v1/kv/a']],
-    ['batch', 'write', batch],
-    ['transaction', 'write', ['POST', '/v1/txn', '{"do":[{"op":"delete","key":"a"}]}']],
-    ['list', 'list', ['GET', '/v1/keys']],
-    ['history', 'history', ['GET', '/v1/history?key=a']],
-    ['import', 'write', importRow],
-    ['import that compares', 'read', ['POST', '/v1/import?partial=true&existing=keep', importRow[2]]],
-  ])('%s', async (_what, name, request) => {
-    const token = await maker.token('shop/cart');
-    if (kind === 'known') expect(await send(status, token)).toBe(200);
-    plant([api.store, name], new TypeError('planted'));
-    void send(request, token);
-    await expectTermination();
-  });
-});
+describe.each(['new', 'known'])(
+  'with a %s token, any exception in the store terminates the process',
+  (kind) => {
+    it.each<[string, string, Request]>([
+      ['PUT', 'write', put],
+      ['PUT with a large body', 'write', largePut],
+      ['GET', 'read', ['GET', '/v1/kv/a']],
+      ['batch', 'write', batch],
+      ['transaction', 'write', ['POST', '/v1/txn', '{"do":[{"op":"delete","key":"a"}]}']],
+      ['list', 'list', ['GET', '/v1/keys']],
+      ['history', 'history', ['GET', '/v1/history?key=a']],
+      ['import', 'write', importRow],
+      ['import that compares', 'read', ['POST', '/v1/import?partial=true&existing=keep', importRow[2]]],
+    ])('%s', async (_what, name, request) => {
+      const token = await maker.token('shop/cart');
+      if (kind === 'known') expect(await send(status, token)).toBe(200);
+      plant([api.store, name], new TypeError('planted'));
+      void send(request, token);
+      await expectTermination();
+    });
+  },
+);
 
 it('any exception in a watch of the store terminates the process', async () => {
-  const watch = { start: () => undefined, resume: () => undefined, stop: () => undefined, positions: () => new Map() };
+  const watch = {
+    start: () => undefined,
+    resume: () => undefined,
+    stop: () => undefined,
+    positions: () => new Map(),
+  };
   jest.spyOn(api.store, 'watch').mockReturnValue(watch);
   plant([watch, 'start'], new TypeError('planted'));
   void send(['GET', '/v1/watch?key=a&wait=1'], await maker.token('shop/cart'));

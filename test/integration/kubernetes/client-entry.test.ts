@@ -158,6 +158,6 @@ describe('the certificate', () => {
     const data = { 'tls.crt': Buffer.from('garbage').toString('base64') };
     const body = { apiVersion: 'v1', kind: 'Secret', metadata: { name: 'kv-tls' }, data };
     cluster.api.handle({ method: 'POST', path: `/api/v1/namespaces/${namespace}/secrets`, query: {}, body });
-    await reached(cluster, () => secured(cluster)?.message?.includes('not a PEM certificate') === true);
+    await reached(cluster, () => secured(cluster)?.message.includes('not a PEM certificate') === true);
   });
 });

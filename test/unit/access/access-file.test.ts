@@ -60,7 +60,12 @@ it.each<[string, string | (() => void), string[], string]>([
   ['an oversized file changes nothing', '#'.repeat(2 ** 20 + 1), ['admin', 'app'], '1 MiB'],
   ['an invalid document keeps its last version', admin + document('app', invalid), ['admin', 'app'], 'peek'],
   ['a new invalid document grants nothing', admin + app + document('new', invalid), ['admin', 'app'], 'peek'],
-  ['an invalid document does not block the removal of another', document('admin', invalid), ['admin'], 'peek'],
+  [
+    'an invalid document does not block the removal of another',
+    document('admin', invalid),
+    ['admin'],
+    'peek',
+  ],
   [
     'a syntax error does not block a revocation in another document',
     `${document('app', { subjects: ' []' })}---\nkind: [`,
@@ -68,7 +73,12 @@ it.each<[string, string | (() => void), string[], string]>([
     'document 2',
   ],
   ['an unresolved alias changes nothing', 'kind: *missing', ['admin', 'app'], 'alias'],
-  ['a cyclic alias changes nothing', document('app', { rules: ' &a [{verbs: *a}]' }) + admin, ['admin', 'app'], 'verbs'],
+  [
+    'a cyclic alias changes nothing',
+    document('app', { rules: ' &a [{verbs: *a}]' }) + admin,
+    ['admin', 'app'],
+    'verbs',
+  ],
 ])('%s, and is reported until it is corrected', async (_what, edit, names, problem) => {
   expect(await after(edit)).toEqual([names, expect.stringContaining(problem)]);
   expect(await after(admin + app)).toEqual([['admin', 'app'], '']);

@@ -7,13 +7,16 @@ const pieces = ['', ownNamespace, 'a', '1', '-', '/', '.', 'A', '{', '}'];
 const namespaces = ['a', 'aa', 'a1', 'a-a', 'a-1', '1', '1a'];
 
 function overlap(one: string, other: string): boolean {
-  const covers = (pattern: string, key: string) => pattern.endsWith('*') && key.startsWith(pattern.slice(0, -1));
+  const covers = (pattern: string, key: string) =>
+    pattern.endsWith('*') && key.startsWith(pattern.slice(0, -1));
   return one === other || covers(one, other) || covers(other, one);
 }
 
 it('keeps namespaces apart under every accepted pattern, also under two with the same prefix', () => {
   const suffixes = pieces.flatMap((a) => pieces.flatMap((b) => [a + b, `${a}${b}*`]));
-  const accepted = suffixes.map((suffix) => ownNamespace + suffix).filter((one) => patternProblem(one) === '');
+  const accepted = suffixes
+    .map((suffix) => ownNamespace + suffix)
+    .filter((one) => patternProblem(one) === '');
   const expanded = namespaces.flatMap((namespace) =>
     accepted.map((pattern) => ({ namespace, pattern, keys: pattern.replaceAll(ownNamespace, namespace) })),
   );
@@ -31,10 +34,13 @@ function isRejected(pattern: string): boolean {
   return readAccess([object]).refused.has('teams');
 }
 
-it.each(['{namespace}-*', '{namespace}-db', '{namespace}2/*', '{namespace}{namespace}/*', '{namespace}/{namespace}-*'])(
-  'rejects a KvorumAccess with %s',
-  (pattern) => expect(isRejected(pattern)).toBe(true),
-);
+it.each([
+  '{namespace}-*',
+  '{namespace}-db',
+  '{namespace}2/*',
+  '{namespace}{namespace}/*',
+  '{namespace}/{namespace}-*',
+])('rejects a KvorumAccess with %s', (pattern) => expect(isRejected(pattern)).toBe(true));
 
 it.each(['{namespace}', '{namespace}/*', '{namespace}:*', 'team-{namespace}/*', '{{namespace}}*'])(
   'accepts a KvorumAccess with %s',

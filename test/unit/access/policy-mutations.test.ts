@@ -59,7 +59,12 @@ function compiled(spec: unknown, issuers: readonly TokenIssuer[]): string {
 describe('an access policy is accepted or rejected with a validation error', () => {
   it('as a file', async () => {
     const spec = { cluster: 'kv', subjects: [tokenSubject], rules, limits };
-    const document = { apiVersion: 'kvorum.dev/v1alpha1', kind: 'KvorumAccess', metadata: { name: 'a' }, spec };
+    const document = {
+      apiVersion: 'kvorum.dev/v1alpha1',
+      kind: 'KvorumAccess',
+      metadata: { name: 'a' },
+      spec,
+    };
     const check = (text: string) => authenticated(rulesOfFile(parseDocuments(text).grants));
     expect(await check(JSON.stringify(document))).toBe(1);
     // The YAML parser is slow on deep nesting, so the full depth is tried only once.
@@ -97,9 +102,10 @@ describe('an access policy is accepted or rejected with a validation error', () 
 
 describe('the documents of a token issuer', () => {
   const discovery = { issuer, jwks_uri: `${issuer}/keys` };
-  const validationErrors = /not its OpenID configuration|not a JSON Web Key Set|no public keys|no JSON|not a string/;
+  const validationErrors =
+    /not its OpenID configuration|not a JSON Web Key Set|no public keys|no JSON|not a string/;
 
-  /** Serves the documents as both the API server and an OIDC provider, and returns what the operator finds. */
+  /** Serves the documents as the API server and an OIDC provider, and returns what the operator finds. */
   async function fetched(configuration: unknown, keySet: unknown, before: TokenIssuer[] = []) {
     const documentAt = (address: string) => (address.endsWith('configuration') ? configuration : keySet);
     const transport: Pick<ApiTransport, 'request'> = {
@@ -131,7 +137,8 @@ describe('the documents of a token issuer', () => {
   });
 
   it('revoke the previous keys with an empty key set, but not with a malformed one', async () => {
-    const keysAfter = async (keySet: unknown) => (await fetched(discovery, keySet, [maker.known])).issuers[0]?.keys;
+    const keysAfter = async (keySet: unknown) =>
+      (await fetched(discovery, keySet, [maker.known])).issuers[0]?.keys;
     expect(await keysAfter({ keys: [] })).toEqual([]);
     expect(await keysAfter({ error: 'unavailable' })).toEqual([maker.publicKey]);
   });
