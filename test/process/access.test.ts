@@ -37,6 +37,12 @@ afterAll(async () => {
 const ask = (worker: number, target: string, token: string | null, init: RequestInit = {}) =>
   fetch(cluster.workerUrl(worker) + target, { ...init, headers: token === null ? {} : bearer(token) });
 
+/** Returns a condition that holds once every worker answers a read with this status. */
+const allAnswer = (token: string, wanted: number) => async () => {
+  const answers = await Promise.all([0, 1, 2].map((worker) => ask(worker, '/v1/kv/shop%2F1', token)));
+  return answers.every(({ status }) => status === wanted) || undefined;
+};
+
 function command(token: string, ...words: string[]) {
   const env = { ...process.env, KVORUM_TOKEN: token, KVORUM_URL: cluster.workerUrl(0) };
   return spawnSync(process.execPath, [path.join(dist, 'cli/main.js'), ...words], { env, encoding: 'utf8' });
@@ -80,10 +86,7 @@ it('ends a watch when the right is taken away, and goes on where the file is dam
   expect((await ask(0, '/v1/kv/shop%2F1', shop)).status).toBe(200);
   writeFileSync(file, grant('admin', admin, '*'));
   expect(await watching.text()).toContain('event: live');
-  await eventually('the right to be gone everywhere', async () => {
-    const answers = await Promise.all([0, 1, 2].map((worker) => ask(worker, '/v1/kv/shop%2F1', shop)));
-    return answers.every(({ status }) => status === 401) || undefined;
-  });
+  await eventually('the right to be gone everywhere', allAnswer(shop, 401));
 });
 
 it('reports a rejected policy in the status and the metrics until it is corrected', async () => {
@@ -93,6 +96,9 @@ it('reports a rejected policy in the status and the metrics until it is correcte
   };
   const ownView = async () => (await ask(0, '/v1/status', admin)).json();
   const metrics = async () => (await ask(0, '/metrics', null)).text();
+  writeFileSync(file, whole);
+  await eventually('the original policy', allAnswer(shop, 200));
+  await eventually('earlier reports to clear', () => reported([]));
   writeFileSync(file, whole.replace(/view\]\}\]\n$/, 'peek]}]\n'));
   await eventually('three reports', () => reported(['access_policy', 'access_policy', 'access_policy']));
   expect(JSON.stringify(await cluster.status())).not.toContain('peek');
@@ -116,13 +122,11 @@ it('reports a rejected policy in the status and the metrics until it is correcte
 });
 
 it('rejects all tokens while the file is deleted', async () => {
-  const status = (wanted: number) => async () =>
-    (await ask(0, '/v1/kv/shop%2F1', admin)).status === wanted || undefined;
   rmSync(file);
-  await eventually('the revocation', status(401));
+  await eventually('the revocation', allAnswer(admin, 401));
+  expect((await ask(0, '/v1/kv/shop%2F1', shop)).status).toBe(401);
   writeFileSync(file, whole);
-  await eventually('the token to work again', status(200));
-  expect((await ask(0, '/v1/kv/shop%2F1', shop)).status).toBe(200);
+  await eventually('the token to work again', allAnswer(admin, 200));
 });
 
 it('is closed, and not open, where a worker starts without rules that it can read', async () => {
