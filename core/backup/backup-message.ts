@@ -45,20 +45,30 @@ const finish = struct({
 const publish = struct({ ...place, id, manifest: bytes(messageBytesMax) });
 /** It is over: forget it. */
 const end = struct({ run: identifier });
-/**
- * Tell which backups of this life there are; with `keep`, delete what goes by it, and what was left behind.
- * `busy`: the id of one that is being made; '' if none is.
- */
+const counts = { last: u32, hourly: u32, daily: u32, weekly: u32, monthly: u32, yearly: u32 };
+/** Lists the backups of this cluster incarnation. Only controllers that predate `prune` set `keep`. */
 const survey = struct({
   ...place,
   wallMs: time,
+  /** The ID of the backup in progress; '' if there is none. */
   busy: id,
-  keep: optional(struct({ last: u32, hourly: u32, daily: u32, weekly: u32, monthly: u32, yearly: u32 })),
-  /** The archived log of so long stays, and what it begins with; null: nobody looks at it. */
+  keep: optional(struct(counts)),
+  /** Length of the point-in-time recovery window; null leaves the log archive untouched. */
   logMs: optional(time),
 });
+/** Applies a `RetentionPolicy`, then responds like `survey`. Requires the `rpo` capability. */
+const prune = struct({
+  ...place,
+  wallMs: time,
+  busy: id,
+  logMs: optional(time),
+  keep: struct({
+    ...counts,
+    groups: list(struct({ ids: list(id, filesMax), keep: optional(struct(counts)) }), filesMax),
+  }),
+});
 
-export const backupOrderCodec = tagged({ archive, finish, publish, end, survey });
+export const backupOrderCodec = tagged({ archive, finish, publish, end, survey, prune });
 export type BackupOrder = Decoded<typeof backupOrderCodec>;
 export type BackupOrderOf<T extends BackupOrder['type']> = Extract<BackupOrder, { type: T }>;
 

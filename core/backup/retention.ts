@@ -1,15 +1,18 @@
 /**
- * Which backups go. Only good ones count, the newest good one always stays, and so does whatever a person has
- * asked for by date. What goes, goes in two steps: its manifest first, so that nobody begins to read it, and
- * its files two days later, so that whoever reads it can finish.
+ * Backup retention: decides which backups and which files of the log archive are deleted.
  *
- * What was made while a clock was ahead has a date that is still to come. Until then it stays and does not
- * count: else it would be the newest for so long, and each new backup would go at once.
+ * A backup is retained if any of these needs it: the policy, the policy of the schedule that created it, its
+ * `keepUntil` time, or the point-in-time recovery window. The newest good backup is always retained. Deletion
+ * has two steps: the manifest first, and the data files two days later, so that running restores can finish.
+ *
+ * A backup dated in the future (created while a clock was ahead) is retained and not counted. Otherwise it
+ * would remain the newest backup, and every new one would be deleted immediately.
  */
 import { holds } from '../rules.js';
 import { periodOf } from './calendar.js';
 import type { Period } from './calendar.js';
 import type { Manifest } from './manifest.js';
+import { parseLogMarkName } from './names.js';
 
 /** Of each kind, the newest backup of so many periods that have one. */
 export interface Keep {
@@ -24,40 +27,81 @@ export interface Keep {
 
 export const keepNothingMore: Keep = { last: 0, hourly: 0, daily: 0, weekly: 0, monthly: 0, yearly: 0 };
 
-export type KeptBackup = Pick<Manifest, 'id' | 'outcome' | 'begunAtMs' | 'keepUntilMs'>;
+/** Backups with a common owner, such as a schedule. Other backups do not count against its policy. */
+export interface BackupGroup {
+  ids: string[];
+  /** Null retains all of them. */
+  keep: Keep | null;
+}
 
-/** The archived log of so long is kept, so that any instant of that time can be restored. */
+/** The counts apply to all backups of the cluster. Each group can only retain more. */
+export interface RetentionPolicy extends Keep {
+  groups?: BackupGroup[];
+}
+
+export type KeptBackup = Pick<Manifest, 'id' | 'outcome' | 'begunAtMs' | 'keepUntilMs'> &
+  Partial<Pick<Manifest, 'mark'>>;
+
+/** A contiguous range of the log archive. */
+export interface LogRange {
+  /** Time of its latest restore point. */
+  toMs: number;
+  /** The backups from which the range can be replayed. */
+  baseIds: ReadonlySet<string>;
+}
+
+export interface ArchivedRanges {
+  /**
+   * End of the recovery window: the current time, or the time of the last write to the archive if that is
+   * earlier. A clock that jumps ahead therefore does not move the window.
+   */
+  endMs: number;
+  ranges: readonly LogRange[];
+}
+
+/** The recovery window length that disables point-in-time recovery. */
 export const keepNoLog = 0;
 
 const periods: readonly Period[] = ['hourly', 'daily', 'weekly', 'monthly', 'yearly'];
 
 export const filesStayMs = 48 * 3_600_000;
 
-/** The ids of those whose manifests go now. `logMs`: of so long any instant is to be restored. */
+/** Returns the policy that retains exactly the backups that at least one of `policies` retains. */
+export function unionOf(policies: readonly Keep[]): Keep {
+  const union = { ...keepNothingMore };
+  for (const policy of policies)
+    for (const name of ['last', ...periods] as const) union[name] = Math.max(union[name], policy[name]);
+  return union;
+}
+
+/**
+ * Returns the IDs of the backups to expire now.
+ *
+ * @param logMs - Length of the point-in-time recovery window, in milliseconds.
+ * @param archive - The ranges of the log archive. By default the log is assumed to have no gaps.
+ */
 export function planRetention(
   backups: readonly KeptBackup[],
-  keep: Keep,
+  policy: RetentionPolicy,
   wallMs: number,
   logMs = keepNoLog,
+  archive: ArchivedRanges = { endMs: wallMs, ranges: [] },
 ): string[] {
   const past = backups.filter(({ begunAtMs }) => begunAtMs <= wallMs || !holds('retention-counts-past'));
   const newestFirst = past.sort((a, b) => b.begunAtMs - a.begunAtMs);
-  const counted = newestFirst.filter(({ outcome }) => outcome === 'good' || !holds('retention-counts-good'));
-  const kept = new Set(counted.slice(0, keep.last));
-  for (const period of periods) {
-    const seen = new Set<number>();
-    for (const backup of counted) {
-      const at = periodOf(backup.begunAtMs, period);
-      if (seen.size >= keep[period] || seen.has(at)) continue;
-      seen.add(at);
-      kept.add(backup);
-    }
+  const kept = new Set(selectedBy(policy, newestFirst));
+  for (const { ids, keep } of policy.groups ?? []) {
+    const members = new Set(ids);
+    const own = newestFirst.filter(({ id }) => members.has(id));
+    for (const backup of keep === null ? own : selectedBy(keep, own)) kept.add(backup);
   }
-  const [newestGood] = newestFirst.filter(({ outcome }) => outcome === 'good');
+  const good = newestFirst.filter(isGood);
+  const [newestGood] = good;
   if (newestGood !== undefined && holds('newest-backup-stays')) kept.add(newestGood);
-  const base = logMs === keepNoLog ? undefined : baseOfLog(newestFirst, wallMs - logMs);
-  if (base !== undefined && holds('log-keeps-its-base')) kept.add(base);
-  // One that is not whole is of use only as long as nothing newer is.
+  if (logMs !== keepNoLog && holds('log-keeps-its-base'))
+    for (const base of [...basesOfWindow(good, logMs, archive), ...futureBases(good, logMs, archive)])
+      kept.add(base);
+  // A partial backup is useful only until there is a newer good one.
   const isOfUse = ({ outcome, begunAtMs }: KeptBackup) =>
     outcome === 'partial' && begunAtMs > (newestGood?.begunAtMs ?? -Infinity);
   return newestFirst
@@ -65,27 +109,85 @@ export function planRetention(
     .map(({ id }) => id);
 }
 
-/** The newest good one that is no younger: all later instants are reached from it, or from those after it. */
-function baseOfLog<B extends KeptBackup>(newestFirst: readonly B[], atMs: number): B | undefined {
-  return newestFirst.find(({ outcome, begunAtMs }) => outcome === 'good' && begunAtMs <= atMs);
+const isGood = ({ outcome }: KeptBackup) => outcome === 'good';
+const instantOf = ({ mark, begunAtMs }: KeptBackup) => mark?.wallMs ?? begunAtMs;
+
+function selectedBy(keep: Keep, newestFirst: readonly KeptBackup[]): KeptBackup[] {
+  const counted = newestFirst.filter((backup) => isGood(backup) || !holds('retention-counts-good'));
+  const selected = counted.slice(0, keep.last);
+  for (const period of periods) {
+    const seen = new Set<number>();
+    for (const backup of counted) {
+      const at = periodOf(backup.begunAtMs, period);
+      if (seen.size >= keep[period] || seen.has(at)) continue;
+      seen.add(at);
+      selected.push(backup);
+    }
+  }
+  return selected;
 }
 
 /**
- * What was archived of the log before this instant is of no use: it leads from no backup to any instant that
- * is to be restored. `backups`: those that stay.
+ * Returns, for each log range in the recovery window, the backup needed for its earliest restore point in the
+ * window. The archive as a whole also counts as a range, in case some of its marks cannot be read.
+ *
+ * @param good - The good backups, newest first.
  */
-export function logNeededFromMs(backups: readonly KeptBackup[], logMs: number, wallMs: number): number {
-  const past = backups.filter(({ outcome, begunAtMs }) => outcome === 'good' && begunAtMs <= wallMs);
-  const newestFirst = past.sort((a, b) => b.begunAtMs - a.begunAtMs);
-  const keepFromMs = wallMs - logMs;
-  const first = baseOfLog(newestFirst, keepFromMs) ?? newestFirst.at(-1);
-  if (first === undefined || !holds('log-keeps-its-base')) return keepFromMs;
-  return first.begunAtMs;
+function basesOfWindow(good: readonly KeptBackup[], logMs: number, archive: ArchivedRanges): KeptBackup[] {
+  const startMs = archive.endMs - logMs;
+  const inWindow = archive.ranges.filter(({ toMs }) => toMs >= startMs);
+  const candidates = [good, ...inWindow.map(({ baseIds }) => good.filter(({ id }) => baseIds.has(id)))];
+  return candidates.flatMap((bases) => bases.find((base) => instantOf(base) <= startMs) ?? bases.at(-1) ?? []);
 }
 
-/** Two days later, so that whoever has begun to read it can finish. `changedAtMs`: by the target's clock. */
-export function isLogFileOver(changedAtMs: number, neededFromMs: number): boolean {
-  return changedAtMs < neededFromMs - filesStayMs;
+/**
+ * Returns the backups that will become the base of the window as it advances: the first of each period of the
+ * window's length. Without them, a policy shorter than the window would delete every successor of the current
+ * base, and neither that base nor the log after it could ever be deleted.
+ *
+ * @param good - The good backups, newest first.
+ */
+function futureBases(good: readonly KeptBackup[], logMs: number, { endMs }: ArchivedRanges): KeptBackup[] {
+  const firstOfPeriod = new Map(good.map((backup) => [Math.floor(instantOf(backup) / logMs), backup]));
+  return [...firstOfPeriod.values()].filter((backup) => Math.abs(instantOf(backup) - endMs) < logMs);
+}
+
+/**
+ * Returns the time before which the log archive is not needed for any restore point in the recovery window.
+ *
+ * @param backups - The backups that are retained.
+ */
+export function logNeededFromMs(backups: readonly KeptBackup[], logMs: number, archive: ArchivedRanges): number {
+  const good = backups.filter(isGood).sort((a, b) => b.begunAtMs - a.begunAtMs);
+  const bases = holds('log-keeps-its-base') ? basesOfWindow(good, logMs, archive) : [];
+  return Math.min(archive.endMs - logMs, ...bases.map(({ begunAtMs }) => begunAtMs));
+}
+
+export interface LogFile {
+  name: string;
+  /** By the clock of the target. */
+  changedAtMs: number;
+}
+
+/**
+ * Returns the names of the log archive files to delete, in a safe order: oldest mark first, segments last.
+ * Files are kept two days longer than needed, so that running restores can finish.
+ *
+ * A segment can be much older than the mark that lists it, for example if the cluster was unavailable in
+ * between. It is always newer than the mark two before that one, so that mark determines the cutoff.
+ */
+export function planLogDeletion(files: readonly LogFile[], neededFromMs: number): string[] {
+  const marks = files.flatMap((file) => {
+    const parsed = parseLogMarkName(file.name);
+    return parsed === null ? [] : [{ ...file, number: parsed.number }];
+  });
+  marks.sort((a, b) => a.number - b.number);
+  const firstRecent = marks.findIndex(({ changedAtMs }) => changedAtMs >= neededFromMs - filesStayMs);
+  const old = firstRecent < 0 ? marks : marks.slice(0, firstRecent);
+  const cutoffMs = old.at(-3)?.changedAtMs ?? -Infinity;
+  const segments = files.filter(({ name, changedAtMs }) => changedAtMs < cutoffMs && !parseLogMarkName(name));
+  // The last old mark stays: replay starts at the last mark before its base backup.
+  return [...old.slice(0, -1), ...segments].map(({ name }) => name);
 }
 
 /** What lies in the folder of one backup, as its target tells it. */

@@ -17,11 +17,12 @@ import { holds } from '../rules.js';
  * takes questions of other workers that are no plain reads and writes. `backup`: a worker takes part in
  * backups, and in what is restored from one. `acl`: it takes the document of who may do what, or sends it.
  * `cfg`: a controller accepts reports of rejected configuration.
+ * `rpo`: a worker accepts the `prune`, `checkedMark` and `longHold` requests.
  */
-export type Ability = 'orders' | 'format2' | 'ask' | 'backup' | 'acl' | 'cfg';
+export type Ability = 'orders' | 'format2' | 'ask' | 'backup' | 'acl' | 'cfg' | 'rpo';
 
 /** Of this release. */
-export const ownAbilities: readonly Ability[] = ['orders', 'format2', 'ask', 'backup', 'acl', 'cfg'];
+export const ownAbilities: readonly Ability[] = ['orders', 'format2', 'ask', 'backup', 'acl', 'cfg', 'rpo'];
 
 const separator = '.';
 const homeMark = '@';

@@ -46,7 +46,7 @@ export class ArchiveHost {
       const reason = 'this worker knows nothing of the backup';
       return this.options.report(controller, { type: 'lost', run: order.run, partitions, reason });
     }
-    const id = order.type === 'survey' ? order.busy : order.id;
+    const id = 'busy' in order ? order.busy : order.id;
     const { run, target, folder } = order;
     if (this.runs.size >= runsMax) return this.refuse(controller, order);
     this.begin(controller, { run, target, folder, id }).order(order);

@@ -16,7 +16,7 @@ export type ToArchiver =
   /** All up to there was sent. */
   | { type: 'finish'; round: number; items: { partition: number; epoch: number; seq: number }[] }
   | { type: 'publish'; manifest: Uint8Array }
-  | { type: 'survey'; order: BackupOrderOf<'survey'> };
+  | { type: 'survey'; order: BackupOrderOf<'survey' | 'prune'> };
 
 export type FromArchiver =
   /** It is about to read the partition. */

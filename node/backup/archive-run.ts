@@ -64,6 +64,7 @@ export class ArchiveRun {
         this.awaited = 'published';
         return this.child.send({ type: 'publish', manifest: order.manifest });
       case 'survey':
+      case 'prune':
         this.awaited = 'surveyed';
         return this.child.send({ type: 'survey', order });
     }

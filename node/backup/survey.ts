@@ -8,8 +8,9 @@ import { BadManifest, bytesOf, parseManifest } from '../../core/backup/manifest.
 import type { Manifest } from '../../core/backup/manifest.js';
 import { expiredName, isBackupId, manifestName } from '../../core/backup/names.js';
 import { areFilesOver, filesStayMs, keepNoLog, planRetention } from '../../core/backup/retention.js';
-import { readWhole } from './target.js';
-import { tidyLog } from './tidy-log.js';
+import type { RetentionPolicy } from '../../core/backup/retention.js';
+import { readWhole, TargetFailure } from './target.js';
+import { listLog, tidyLog } from './tidy-log.js';
 import type { StoredFile, Target } from './target.js';
 
 interface FoundFolder {
@@ -20,7 +21,9 @@ interface FoundFolder {
   manifest: Manifest | null;
 }
 
-type SurveyOrder = Pick<BackupOrderOf<'survey'>, 'run' | 'folder' | 'wallMs' | 'busy' | 'keep' | 'logMs'>;
+interface SurveyOrder extends Pick<BackupOrderOf<'survey'>, 'run' | 'folder' | 'wallMs' | 'busy' | 'logMs'> {
+  keep: RetentionPolicy | null;
+}
 
 const toldMax = 10_000;
 
@@ -30,14 +33,15 @@ export async function survey(target: Target, order: SurveyOrder): Promise<Backup
   try {
     const found = await findFolders(target, `${folder}/backups/`);
     const manifests = found.flatMap(({ manifest }) => (manifest === null ? [] : [manifest]));
-    const expired = keep === null ? [] : planRetention(manifests, keep, wallMs, logMs ?? keepNoLog);
+    const log = logMs === null ? undefined : await listLog(target, folder, manifests, wallMs);
+    const expired = keep === null ? [] : planRetention(manifests, keep, wallMs, logMs ?? keepNoLog, log);
     if (keep !== null) {
       for (const id of expired) await expire(target, `${folder}/backups/${id}`);
       const others = found.filter(({ id }) => id !== busy && !expired.includes(id));
       for (const left of others) await tidy(target, `${folder}/backups/${left.id}`, left, wallMs);
     }
     const kept = manifests.filter(({ id }) => !expired.includes(id));
-    if (logMs !== null) await tidyLog(target, folder, kept, { logMs, wallMs });
+    if (log !== undefined) await tidyLog(target, log, kept, logMs ?? keepNoLog);
     const newestFirst = kept.sort((a, b) => b.begunAtMs - a.begunAtMs).slice(0, toldMax);
     return { ...report, reason: '', backups: newestFirst.map(summaryOf), expired: expired.slice(0, toldMax) };
   } catch (error) {
@@ -80,6 +84,8 @@ async function readManifest(target: Target, name: string): Promise<Manifest | nu
     return parseManifest((await readWhole(target, name)).toString());
   } catch (error) {
     if (error instanceof BadManifest) return null;
+    // A concurrent survey has expired it.
+    if (error instanceof TargetFailure && error.kind === 'missing') return null;
     throw error;
   }
 }

@@ -1,27 +1,53 @@
-/** Deletes what was archived of the log and leads nowhere any more; `core/backup/retention.ts` says what. */
-import { logFolder, parseLogMarkName } from '../../core/backup/names.js';
-import { isLogFileOver, logNeededFromMs } from '../../core/backup/retention.js';
-import type { KeptBackup } from '../../core/backup/retention.js';
+/** Reads the state of the log archive for retention, and deletes the files that are no longer needed. */
+import { reachesMark } from '../../core/backup/log-mark.js';
+import type { Manifest } from '../../core/backup/manifest.js';
+import { logFolder } from '../../core/backup/names.js';
+import { logNeededFromMs, planLogDeletion } from '../../core/backup/retention.js';
+import type { ArchivedRanges, KeptBackup } from '../../core/backup/retention.js';
+import { findStretches } from './log-marks.js';
 import type { StoredFile, Target } from './target.js';
 
-/** `folder`: of one life of the store. `backups`: those of it that stay. */
-export async function tidyLog(
+export interface ListedLog extends ArchivedRanges {
+  files: StoredFile[];
+}
+
+/**
+ * Lists the files and the contiguous ranges of a log archive.
+ *
+ * @param folder - The directory of one cluster incarnation.
+ * @param backups - The backups in that directory.
+ * @throws TargetFailure
+ */
+export async function listLog(
   target: Target,
   folder: string,
-  backups: readonly KeptBackup[],
-  { logMs, wallMs }: { logMs: number; wallMs: number },
-): Promise<void> {
+  backups: readonly Manifest[],
+  wallMs: number,
+): Promise<ListedLog> {
   const files: StoredFile[] = [];
   let newestMs = 0;
   for await (const file of target.list(`${logFolder(folder)}/`)) {
     files.push(file);
     newestMs = Math.max(newestMs, file.changedAtMs);
   }
-  // A clock that is ahead would make all of it old at once.
-  const neededFromMs = logNeededFromMs(backups, logMs, Math.min(wallMs, newestMs));
-  const over = files.filter(({ changedAtMs }) => isLogFileOver(changedAtMs, neededFromMs));
-  // Marks go first: none names what is not there.
-  const isMark = ({ name }: StoredFile) => parseLogMarkName(name) !== null;
-  over.sort((a, b) => Number(isMark(b)) - Number(isMark(a)));
-  for (const { name } of over) await target.delete(name);
+  const ranges = (await findStretches(target, folder)).map(({ last }) => {
+    const bases = backups.filter((backup) => reachesMark(backup, last));
+    return { toMs: last.wallMs, baseIds: new Set(bases.map(({ id }) => id)) };
+  });
+  return { files, ranges, endMs: files.length === 0 ? wallMs : Math.min(wallMs, newestMs) };
+}
+
+/**
+ * Deletes the files that no restore point of the last `logMs` milliseconds needs.
+ *
+ * @param backups - The backups that are retained.
+ * @throws TargetFailure
+ */
+export async function tidyLog(
+  target: Target,
+  log: ListedLog,
+  backups: readonly KeptBackup[],
+  logMs: number,
+): Promise<void> {
+  for (const name of planLogDeletion(log.files, logNeededFromMs(backups, logMs, log))) await target.delete(name);
 }

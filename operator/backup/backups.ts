@@ -7,7 +7,7 @@ import { BackupRun } from '../../core/backup/backup-run.js';
 import type { BackupProgress, MarkTaker, SentOrder } from '../../core/backup/backup-run.js';
 import type { Mark } from '../../core/backup/mark.js';
 import { backupIdOf, storeFolder } from '../../core/backup/names.js';
-import type { Keep } from '../../core/backup/retention.js';
+import type { RetentionPolicy } from '../../core/backup/retention.js';
 import type { TargetSpec } from '../../core/backup/target-spec.js';
 import type { ControllerView } from '../../core/control/status/controller-view.js';
 import { isAble } from '../../core/protocol/run-id.js';
@@ -114,20 +114,26 @@ export class Backups {
   }
 
   /**
-   * Tells which backups of this life there are. With `keep`, what is not to be kept is deleted. `done` is
-   * called once.
+   * Lists the backups of this cluster incarnation, and calls `done` once with the result.
+   *
+   * @param keep - The retention policy to apply first; null expires no backup.
    */
-  survey(target: TargetSpec, keep: Keep | null, done: (survey: Survey) => void): void {
+  survey(target: TargetSpec, keep: RetentionPolicy | null, done: (survey: Survey) => void): void {
     const { clock, view, send } = this.options;
     const able = view()
       .workers.all()
-      .find(({ connected, liveness, runId }) => connected && liveness === 'alive' && isAble(runId, 'backup'));
+      .filter(({ connected, liveness, runId }) => connected && liveness === 'alive' && isAble(runId, 'backup'));
+    const pruner = able.find(({ runId }) => isAble(runId, 'rpo'));
+    const worker = (pruner ?? able[0])?.id;
     const run = randomId();
-    if (able === undefined) return done(unanswered(run, 'no worker is there that could look'));
-    this.surveying.push({ run, worker: able.id, giveUpAt: clock.now() + surveyMs, done });
-    const busy = this.current?.id ?? '';
+    if (worker === undefined) return done(unanswered(run, 'no worker is there that could look'));
+    this.surveying.push({ run, worker, giveUpAt: clock.now() + surveyMs, done });
+    const order = { run, ...this.placeOf(target), wallMs: clock.wall(), busy: this.current?.id ?? '' };
     const { logMs } = this;
-    send(able.id, { type: 'survey', run, ...this.placeOf(target), wallMs: clock.wall(), busy, keep, logMs });
+    // Older workers ignore backup ownership and log gaps, so they must not delete anything.
+    if (pruner === undefined) send(worker, { type: 'survey', ...order, keep: null, logMs: null });
+    else if (keep === null) send(worker, { type: 'survey', ...order, keep, logMs });
+    else send(worker, { type: 'prune', ...order, keep: { groups: [], ...keep }, logMs });
   }
 
   /** To be called with each tick of the controller. */

@@ -5,7 +5,7 @@
  */
 import type { TargetSpec } from '../../../core/backup/target-spec.js';
 import type { Backups } from '../../backup/backups.js';
-import { intervalMs, nextTime } from '../../backup/backup-times.js';
+import { nextTime } from '../../backup/backup-times.js';
 import type { TellEvent } from '../../events/event-batcher.js';
 import type { BackupMeasurements } from '../../metrics/backup-measurements.js';
 import { collectionPath, kvorumGroup, kvorumVersion, objectPath } from '../api/resource-paths.js';
@@ -19,7 +19,9 @@ import type { BackupStatus, KvorumBackup, KvorumBackupSchedule } from './backup-
 import {
   dueTime,
   failedStatus,
+  mostFrequent,
   nextPending,
+  retentionPolicy,
   scheduledName,
   statusOf,
   uselessObjects,
@@ -38,17 +40,17 @@ export interface BackupKeeperOptions extends ObjectRoundsOptions {
   tests: Pick<TestRestores, 'pass'> | null;
 }
 
-const lookMs = 60_000;
+const retryMs = 60_000;
 const noTarget = 'The KvorumCluster names no target: set spec.backup.target.';
 const forgotten = 'The operator was replaced while it was made.';
 
 export class BackupKeeper {
   private readonly rounds: ObjectRounds<'kvorumbackups' | 'kvorumbackupschedules'>;
-  /** The newest good one after which old ones were looked for. */
+  /** The target and the newest good backup at the last survey; '' if that survey failed. */
   private surveyed = '';
-  /** It is known which ones there are. */
-  private hasLooked = false;
-  private lookAt = -Infinity;
+  /** The controller whose survey is in progress. One that is replaced never responds. */
+  private surveying: Backups | null = null;
+  private retryAt = -Infinity;
   /** Whose end was told: the view of the objects lags behind. */
   private readonly told = new Set<string>();
 
@@ -58,6 +60,7 @@ export class BackupKeeper {
   }
 
   start(): void {
+    this.surveyed = '';
     this.rounds.start();
   }
 
@@ -76,21 +79,13 @@ export class BackupKeeper {
     if (pending !== null && running.current === null) await this.begin(pending, running);
     const all = this.rounds.all('kvorumbackupschedules').map(parseSchedule);
     const schedules = all.filter((schedule) => schedule.cluster === cluster);
-    for (const schedule of schedules) await this.keep(schedule, own, running);
+    for (const schedule of schedules) await this.keep(schedule);
+    const { measured, target, timers } = this.options;
+    const shortest = mostFrequent(schedules, timers.wall());
+    measured.scheduled(shortest?.everyMs ?? 0, shortest?.createdAtMs ?? 0);
+    measured.hasTarget = target() !== null;
+    this.tidy(schedules, own, running);
     await this.options.tests?.pass(schedules, own);
-    this.regard(running, schedules.length === 0);
-  }
-
-  /** For whoever asks how well the store is backed up. Without a schedule nobody else looks. */
-  private regard(running: Backups, isAlone: boolean): void {
-    const { target, measured, timers } = this.options;
-    const spec = target();
-    measured.hasTarget = spec !== null;
-    if (!isAlone) return;
-    measured.scheduled(0, 0);
-    if (spec === null || this.hasLooked || timers.now() < this.lookAt) return;
-    this.lookAt = timers.now() + lookMs;
-    running.survey(spec, null, ({ reason }) => (this.hasLooked = reason === ''));
   }
 
   private async follow(backup: KvorumBackup, running: Backups): Promise<void> {
@@ -129,13 +124,11 @@ export class BackupKeeper {
     if (progress !== null) await this.write(backup, statusOf(progress, {}, wall));
   }
 
-  private async keep(schedule: KvorumBackupSchedule, own: KvorumBackup[], running: Backups): Promise<void> {
-    const { timers, measured, namespace, cluster, transport } = this.options;
+  private async keep(schedule: KvorumBackupSchedule): Promise<void> {
+    const { timers, namespace, cluster, transport } = this.options;
     const wall = timers.wall();
     const { name, times, timeZone, deadline } = schedule;
     try {
-      const everyMs = schedule.suspended ? 0 : intervalMs(times, timeZone, wall);
-      measured.scheduled(everyMs, schedule.createdAtMs);
       const due = dueTime(schedule, wall);
       if (due !== null) {
         const metadata = {
@@ -154,7 +147,6 @@ export class BackupKeeper {
     } catch (error) {
       await this.writeSchedule(schedule, { nextMs: null, message: `schedule: ${(error as Error).message}` });
     }
-    this.tidy(schedule, own, running);
   }
 
   private async writeSchedule(
@@ -168,20 +160,28 @@ export class BackupKeeper {
     await this.patch('kvorumbackupschedules', name, { lastTime, nextTime: nextTimeText ?? null, message });
   }
 
-  /** After each good backup of the schedule, and once when this operator has become the active one. */
-  private tidy({ name, keep }: KvorumBackupSchedule, own: KvorumBackup[], running: Backups): void {
-    const good = own.filter(({ schedule, status }) => schedule === name && status.phase === 'Good');
-    const newest =
-      good
-        .map(({ status }) => status.id ?? '')
-        .sort()
-        .at(-1) ?? 'none';
+  /**
+   * Surveys the target and applies the retention of all schedules in one pass: after each good backup, when
+   * the target changes, and when this operator becomes the active one.
+   */
+  private tidy(schedules: KvorumBackupSchedule[], own: KvorumBackup[], running: Backups): void {
+    const { timers, warn } = this.options;
     const target = this.options.target();
-    if (target === null || this.surveyed === newest) return;
-    this.surveyed = newest;
-    running.survey(target, newest === 'none' ? null : keep, ({ expired, reason }) => {
-      if (reason !== '') this.options.warn('backups cannot be looked through', { reason });
-      for (const { name: useless } of uselessObjects(own, expired)) void this.remove(useless);
+    const good = own.filter(({ status }) => status.phase === 'Good');
+    good.sort((a, b) => b.createdAtMs - a.createdAtMs || (a.name < b.name ? 1 : -1));
+    const state = JSON.stringify([target, good[0]?.uid]);
+    if (target === null || this.surveyed === state) return;
+    if (this.surveying === running || timers.now() < this.retryAt) return;
+    this.surveying = running;
+    const policy = good.length === 0 ? null : retentionPolicy(schedules, own, timers.wall());
+    running.survey(target, policy, ({ expired, reason }) => {
+      this.surveying = null;
+      this.surveyed = reason === '' ? state : '';
+      if (reason !== '') {
+        this.retryAt = timers.now() + retryMs;
+        warn('cannot list the backups', { reason });
+      }
+      for (const { name } of uselessObjects(own, expired)) void this.remove(name);
     });
   }
 

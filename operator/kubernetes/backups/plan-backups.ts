@@ -1,6 +1,9 @@
 /** What is to be done about the backups of a cluster: which comes next, when, and what their status says. */
 import type { BackupProgress } from '../../../core/backup/backup-run.js';
-import { nextTime } from '../../backup/backup-times.js';
+import { isBackupId } from '../../../core/backup/names.js';
+import { unionOf } from '../../../core/backup/retention.js';
+import type { BackupGroup, RetentionPolicy } from '../../../core/backup/retention.js';
+import { intervalMs, nextTime, timesProblem } from '../../backup/backup-times.js';
 import type { Condition } from '../api/api-objects.js';
 import { isOver } from './backup-objects.js';
 import type { BackupStatus, KvorumBackup, KvorumBackupSchedule } from './backup-objects.js';
@@ -30,6 +33,42 @@ export function dueTime(schedule: KvorumBackupSchedule, wallMs: number): number 
 /** The same for everybody who makes it, so that nobody makes it twice. */
 export function scheduledName({ name }: KvorumBackupSchedule, timeMs: number): string {
   return `${name}-${new Date(timeMs).toISOString().slice(0, 16).replace(/\D/g, '')}`;
+}
+
+/**
+ * Returns the combined retention policy of a cluster's schedules, or null if none of them has `keep`.
+ *
+ * Each schedule's `keep` applies to its own backups, even if the schedule is suspended or invalid. A backup
+ * that no `keep` governs is retained while its object exists: a manual backup without `keepUntil`, and a backup
+ * whose schedule has no `keep` or was deleted. Backups without an object fall under the union of all policies.
+ */
+export function retentionPolicy(
+  schedules: readonly Pick<KvorumBackupSchedule, 'name' | 'keep'>[],
+  backups: readonly Pick<KvorumBackup, 'schedule' | 'keepUntilMs' | 'status'>[],
+  wallMs: number,
+): RetentionPolicy | null {
+  const policies = new Map(schedules.flatMap(({ name, keep }) => (keep === null ? [] : [[name, keep]])));
+  if (policies.size === 0) return null;
+  const idsOf = (members: typeof backups) =>
+    members.flatMap(({ status: { id } }) => (typeof id === 'string' && isBackupId(id) ? [id] : []));
+  const pinned = backups.filter(({ schedule, keepUntilMs }) =>
+    keepUntilMs === 0 ? !policies.has(schedule) : keepUntilMs > wallMs,
+  );
+  const groups: BackupGroup[] = [{ ids: idsOf(pinned), keep: null }];
+  for (const [name, keep] of policies)
+    groups.push({ ids: idsOf(backups.filter(({ schedule }) => schedule === name)), keep });
+  return { ...unionOf([...policies.values()]), groups };
+}
+
+/** Returns the schedule, among those that are valid and not suspended, that runs most often. */
+export function mostFrequent(
+  schedules: readonly KvorumBackupSchedule[],
+  wallMs: number,
+): { everyMs: number; createdAtMs: number } | null {
+  const active = schedules
+    .filter(({ suspended, times, timeZone }) => !suspended && timesProblem(times, timeZone) === '')
+    .map(({ times, timeZone, createdAtMs }) => ({ everyMs: intervalMs(times, timeZone, wallMs), createdAtMs }));
+  return active.sort((a, b) => a.everyMs - b.everyMs)[0] ?? null;
 }
 
 /** Those of a schedule whose backups are gone, and failures that nobody will look at. */

@@ -22,6 +22,7 @@ class BackupsAtHand {
   readonly wishes: BackupWish[] = [];
   readonly surveys: (Keep | null)[] = [];
   expired: string[] = [];
+  surveyFailure = '';
   private readonly known = new Map<string, BackupProgress>();
 
   begin(wish: BackupWish): { id: string } {
@@ -53,7 +54,7 @@ class BackupsAtHand {
 
   survey(_target: TargetSpec, keep: Keep | null, done: (survey: Survey) => void): void {
     this.surveys.push(keep);
-    done({ type: 'surveyed', run: '', reason: '', backups: [], expired: this.expired });
+    done({ type: 'surveyed', run: '', reason: this.surveyFailure, backups: [], expired: this.expired });
   }
 }
 
@@ -62,6 +63,7 @@ let api: FakeApiServer;
 let backups: BackupsAtHand;
 let target: TargetSpec | null;
 let told: string[];
+let measured: BackupMeasurements;
 
 beforeEach(() => {
   time = new EventQueue();
@@ -69,6 +71,7 @@ beforeEach(() => {
   backups = new BackupsAtHand();
   target = place;
   told = [];
+  measured = new BackupMeasurements();
 });
 
 function startKeeper(made: BackupsAtHand = backups): BackupKeeper {
@@ -85,7 +88,7 @@ function startKeeper(made: BackupsAtHand = backups): BackupKeeper {
         return () => (isCancelled = true);
       },
     },
-    ...{ namespace: 'default', cluster: 'kv', target: () => target, measured: new BackupMeasurements() },
+    ...{ namespace: 'default', cluster: 'kv', target: () => target, measured },
     backups: () => made as unknown as Backups,
     tests: null,
     tell: (_type, reason, text) => told.push(`${reason}: ${text}`),
@@ -197,6 +200,28 @@ describe('KvorumBackupSchedule', () => {
     await reached(() => names().length === 0);
     await reached(() => names().length === 1, 2 * hourMs);
     expect(names()).toEqual(['hourly-202601010117']);
+  });
+
+  it('applies the retention of all schedules in one survey per backup', async () => {
+    create('KvorumBackupSchedule', 'hourly', { schedule: '1 * * * *', keep: { hourly: 24 } });
+    create('KvorumBackupSchedule', 'monthly', { schedule: '0 3 1 * *', suspend: true, keep: { monthly: 12 } });
+    create('KvorumBackupSchedule', 'invalid', { schedule: 'never', keep: { weekly: 3 } });
+    startKeeper();
+    await reached(() => statusOf('hourly-202601010001')?.phase === 'Running', hourMs);
+    backups.end('Good');
+    await time.run(60_000);
+    expect(backups.surveys).toMatchObject([null, { hourly: 24, weekly: 3, monthly: 12 }]);
+    expect(measured.dueMs()).toBe(startOfTime + 1.1 * hourMs);
+  });
+
+  it('retries a failed survey', async () => {
+    create('KvorumBackupSchedule', 'nightly', { schedule: '0 3 * * *', keep: { daily: 2 } });
+    backups.surveyFailure = 'AccessDenied';
+    startKeeper();
+    await reached(() => backups.surveys.length === 1);
+    backups.surveyFailure = '';
+    await time.run(600_000);
+    expect(backups.surveys).toHaveLength(2);
   });
 
   it('goes by its time zone, and makes nothing up for a long absence', async () => {

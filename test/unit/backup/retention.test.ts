@@ -1,13 +1,14 @@
 import { afterEach, describe, expect, it } from '@jest/globals';
 import fc from 'fast-check';
 import { periodOf } from '../../../core/backup/calendar.js';
+import { logMarkName } from '../../../core/backup/names.js';
 import {
   areFilesOver,
   filesStayMs,
-  isLogFileOver,
   keepNothingMore,
   logNeededFromMs,
   parseKeep,
+  planLogDeletion,
   planRetention,
 } from '../../../core/backup/retention.js';
 import type { Keep, KeptBackup } from '../../../core/backup/retention.js';
@@ -112,7 +113,7 @@ describe('retention', () => {
           const logMs = days * dayMs;
           const gone = new Set(planRetention(backups, keep, now, logMs));
           const stay = backups.filter(({ id }) => !gone.has(id));
-          const fromMs = logNeededFromMs(stay, logMs, now);
+          const fromMs = logNeededFromMs(stay, logMs, { endMs: now, ranges: [] });
           const isBase = ({ outcome, begunAtMs }: KeptBackup) =>
             outcome === 'good' && begunAtMs <= now - logMs;
           // Any instant that could be reached from a backup before can be reached now.
@@ -125,13 +126,33 @@ describe('retention', () => {
     expect(checkAll).toThrow();
   });
 
-  it('deletes what was archived of the log two days after it leads nowhere', () => {
-    const fromMs = logNeededFromMs([backup(1), backup(5), backup(9)], 3 * dayMs, start + 10 * dayMs);
-    expect(fromMs).toBe(start + 5 * dayMs);
-    expect(isLogFileOver(fromMs - filesStayMs, fromMs)).toBe(false);
-    expect(isLogFileOver(fromMs - filesStayMs - 1, fromMs)).toBe(true);
-    // Without a backup it may still lead on from the one that is being made.
-    expect(logNeededFromMs([], 3 * dayMs, start + 10 * dayMs)).toBe(start + 7 * dayMs);
+  it('needs the log from the base of the recovery window', () => {
+    const archive = { endMs: start + 10 * dayMs, ranges: [] };
+    expect(logNeededFromMs([backup(1), backup(5), backup(9)], 3 * dayMs, archive)).toBe(start + 5 * dayMs);
+    // The first backup may still be in progress.
+    expect(logNeededFromMs([], 3 * dayMs, archive)).toBe(start + 7 * dayMs);
+  });
+
+  it('keeps old log segments that a retained mark can list', () => {
+    const mark = (day: number) => {
+      const changedAtMs = start + day * dayMs;
+      return { name: logMarkName(day, new Date(changedAtMs).toISOString(), 'a'), changedAtMs };
+    };
+    const segment = (day: number) => ({ name: `segment-${day}`, changedAtMs: start + day * dayMs });
+    const files = [...[1, 2, 3, 4, 20].map(mark), ...[0.5, 1.5, 2.5, 3.5, 4.5].map(segment)];
+    const marks = [1, 2, 3].map((day) => mark(day).name);
+    expect(planLogDeletion(files, start + 19 * dayMs)).toEqual([...marks, 'segment-0.5', 'segment-1.5']);
+    expect(planLogDeletion(files, start + dayMs + filesStayMs)).toEqual([]);
+  });
+
+  it('keeps the first base after a log gap', () => {
+    const all = [backup(1), backup(2), backup(3), backup(4)];
+    const endMs = start + 4 * dayMs;
+    const ranges = [
+      { toMs: start + 2.5 * dayMs, baseIds: new Set(['day-1', 'day-2']) },
+      { toMs: endMs, baseIds: new Set(['day-3', 'day-4']) },
+    ];
+    expect(planRetention(all, keepNothingMore, endMs, 7 * dayMs, { endMs, ranges })).toEqual(['day-2']);
   });
 
   it('deletes files two days after their manifest, and those that never got one', () => {
