@@ -15,6 +15,7 @@ const steadyPollMs = 2_000;
 /** Copies that are about to be level are waited for, so that the first text can say so. */
 const levelMs = 3_000;
 const stopTimeoutMs = 30_000;
+const closeApiTimeoutMs = 5_000;
 
 export class LocalCluster {
   private readonly processes: ManagedProcess[];
@@ -62,6 +63,9 @@ export class LocalCluster {
       const chosen = this.processes.filter(({ plan }) => plan.role === role);
       return Promise.all(chosen.map((managed) => managed.stop(stopTimeoutMs, all)));
     };
+    // The controller's final restore point includes every acknowledged write only if clients are stopped first.
+    const workers = this.processes.filter(({ plan }) => plan.role === 'worker');
+    await Promise.all(workers.map((worker) => worker.closeApi(closeApiTimeoutMs)));
     await stop('controller', false);
     await stop('worker', true);
     this.display.end();

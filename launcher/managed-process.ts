@@ -74,6 +74,18 @@ export class ManagedProcess {
     this.become('running');
   }
 
+  /** Resolves when a worker has finished its requests and accepts no new ones, or after `timeoutMs`. */
+  async closeApi(timeoutMs: number): Promise<void> {
+    const { child } = this;
+    if (child?.connected !== true) return;
+    await new Promise<void>((resolve) => {
+      setTimeout(resolve, timeoutMs).unref();
+      child.once('exit', () => resolve());
+      child.on('message', (message) => message === 'api-closed' && resolve());
+      child.send('close-api', () => undefined);
+    });
+  }
+
   /**
    * Resolves when the process has ended; after `timeoutMs` it is killed. `all`: nobody is left to hand
    * anything over to.

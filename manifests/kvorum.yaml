@@ -266,7 +266,7 @@ spec:
                   type: string
                   format: date-time
                   maxLength: 40
-                  description: No schedule deletes it before.
+                  description: Retention does not delete the backup before this time. If unset, a manual backup is retained while this object exists.
             status:
               type: object
               properties:

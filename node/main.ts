@@ -353,7 +353,9 @@ function stopInOrder(
     // This process may have been kept from running: what has arrived meanwhile is read after a timer.
     for (let turn = 0; turn < lastTurns; turn += 1) await pause(1);
   });
-  shutdown.addStep('finish requests', answerTimeoutMs + stepTimeoutMs, () => api.close(answerTimeoutMs));
+  let apiClosed: Promise<void> | undefined;
+  const closeApi = () => (apiClosed ??= api.close(answerTimeoutMs));
+  shutdown.addStep('finish requests', answerTimeoutMs + stepTimeoutMs, closeApi);
   shutdown.addStep('close streams', stepTimeoutMs, () => {
     ticks.stop();
     worker.end();
@@ -372,6 +374,7 @@ function stopInOrder(
   };
   stopOnSignals((reason, launcherGone) => (launcherGone ? stopAll(reason) : stop(reason)));
   process.on('message', (message) => {
+    if (message === 'close-api') void closeApi().then(() => process.send?.('api-closed', () => undefined));
     if (message === 'stop-all') stopAll('the whole cluster stops');
   });
 }

@@ -7,6 +7,7 @@ import { modeOf, processSettings, readControllerConfiguration } from './config.j
 import { exposeController } from './metrics/expose-controller.js';
 import { OperatorMeasurements } from './metrics/operator-measurements.js';
 import { backupHealth } from './backup/backup-health.js';
+import { finalRestorePointMs, writeFinalRestorePoint } from './backup/final-restore-point.js';
 import { ScheduledBackups } from './backup/scheduled-backups.js';
 import { Controller, idleTicks } from './controller.js';
 import { ClusterEvents } from './events/cluster-events.js';
@@ -166,7 +167,7 @@ async function runLocally(
   const ticks = new Ticker(() => controller.tick(), { everyMs: tickMs, idleMs: idleTicks * tickMs });
   ticks.start();
   logger.info('controller started', { id, clusterId, host: values.host, port, pid: process.pid });
-  stopInOrder(logger, { ticks, controller, links, server });
+  stopInOrder(logger, { ticks, controller, links, server, timers });
 }
 
 /** Made by the schedule that was given at the start, and when somebody asks. */
@@ -234,10 +235,14 @@ interface Parts {
   controller: Controller;
   links: TcpLinks;
   server: Server;
+  timers: SystemTimers;
 }
 
-function stopInOrder(logger: Logger, { ticks, controller, links, server }: Parts): void {
+function stopInOrder(logger: Logger, { ticks, controller, links, server, timers }: Parts): void {
   const shutdown = new Shutdown(logger, (code) => process.exit(code));
+  shutdown.addStep('write the final restore point', finalRestorePointMs + stepTimeoutMs, () =>
+    writeFinalRestorePoint(controller.log, timers, (message) => logger.info(message)),
+  );
   shutdown.addStep('stop deciding', stepTimeoutMs, () => {
     ticks.stop();
     controller.stop();
@@ -337,7 +342,7 @@ async function runOnKubernetes(values: OperatorValues, logger: Logger): Promise<
   operator.start();
   logger.info('operator started', { identity, host: values.host, port, cluster: values.cluster });
   const shutdown = new Shutdown(logger, (code) => process.exit(code));
-  shutdown.addStep('give the Lease back', 4 * stepTimeoutMs, () => operator.stop());
+  shutdown.addStep('give the Lease back', finalRestorePointMs + 2 * stepTimeoutMs, () => operator.stop());
   shutdown.addStep('stop answering', stepTimeoutMs, () => {
     server.close();
     server.closeAllConnections();

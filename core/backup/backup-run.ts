@@ -39,6 +39,7 @@ export interface BackupRunOptions {
   life: string;
   begunAtMs: number;
   keepUntilMs: number;
+  encryption?: Pick<Manifest, 'recipients'>;
   /** By the monotonic clock. */
   deadline: number;
   mark: MarkTaker;
@@ -251,7 +252,7 @@ export class BackupRun {
   }
 
   private manifestOf(wallMs: number, { record }: SourceFacts): Manifest {
-    const { release, clusterId, life, id, begunAtMs, keepUntilMs } = this.options;
+    const { release, clusterId, life, id, begunAtMs, keepUntilMs, encryption } = this.options;
     const marked = new Map(this.mark?.positions.map((position) => [position.partition, position]));
     const positions = this.parts.flatMap(({ position }, partition) => {
       const found = marked.get(partition) ?? position;
@@ -259,7 +260,7 @@ export class BackupRun {
     });
     return {
       format: manifestFormat,
-      ...{ release, clusterId, life, id },
+      ...{ release, clusterId, life, id, ...encryption },
       outcome: this.noMark === '' ? 'good' : 'partial',
       reason: this.noMark,
       ...{ begunAtMs, endedAtMs: wallMs, keepUntilMs },

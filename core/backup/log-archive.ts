@@ -11,16 +11,18 @@
  *
  * Nothing is held back in the logs for it. Who falls behind tells of a gap, and the next mark does too.
  */
+import { isAble } from '../protocol/run-id.js';
 import { highestCount } from '../ring/epoch-values.js';
 import type { RingRecord, WorkerId } from '../ring/ring-record.js';
 import type { MarkTaker } from './backup-run.js';
+import { LogAssignment } from './log-assignment.js';
 import { LoggedPositions } from './logged-positions.js';
 import type { MarkDraft } from './logged-positions.js';
 import { logMarkFormat } from './log-mark.js';
 import type { LogMark } from './log-mark.js';
 import type { LogOrder, LogReport, LogReportOf, NewestMark } from './log-message.js';
 import type { Mark } from './mark.js';
-import { canTakePart, candidatesFor, shareOut } from './sources.js';
+import { canTakePart } from './sources.js';
 import type { SourceFacts } from './sources.js';
 
 export interface LogArchiveOptions {
@@ -33,7 +35,7 @@ export interface LogArchiveOptions {
   release: string;
   /** See `LogMark`. */
   branch: number;
-  /** Between two marks. */
+  /** The recovery point objective: each mark should be written before the previous one is this old. */
   everyMs: number;
   mark: MarkTaker;
 }
@@ -41,13 +43,6 @@ export interface LogArchiveOptions {
 export interface SentLogOrder {
   worker: WorkerId;
   order: LogOrder;
-}
-
-interface Part {
-  worker: WorkerId | null;
-  /** Who could not go on with it: asked again only where there is nobody else. */
-  readonly failed: Set<WorkerId>;
-  restUntil: number;
 }
 
 type Row = Pick<LogMark, 'number' | 'first' | 'sinceMs' | 'fromEpoch' | 'wallMs'>;
@@ -66,16 +61,18 @@ type Step =
   | { type: 'resting' }
   | { type: 'taking' }
   /** `asked`: who is to end a file once it goes so far. */
-  | { type: 'reaching'; mark: Mark; asked: Set<WorkerId> }
+  | { type: 'reaching'; mark: Mark; asked: Set<WorkerId>; since: number }
   | ({ type: 'writing' } & Writing);
 
 const restMs = 5_000;
+/** After this time a mark stops waiting for a replica that is out of sync. */
+const laggingMs = 5_000;
 const silenceMs = 120_000;
 /** Longer only where a target is away: then the logs are read again. */
 const gatherMs = 15_000;
 
 export class LogArchive {
-  private parts: Part[] = [];
+  private assignment = new LogAssignment(0);
   /** Null until it is known where the newest mark stands. */
   private positions: LoggedPositions | null = null;
   /** As the newest mark says. */
@@ -88,6 +85,14 @@ export class LogArchive {
   private readonly involved = new Set<WorkerId>();
   /** The last thing that was in the way, as a sentence. */
   reason = '';
+  /** The ID of the newest base backup, which is checked with every mark; '' if none is known. */
+  baseId = '';
+  /** Since when no consistent cut could be taken, by the monotonic clock; null if the last attempt succeeded. */
+  refusedSince: number | null = null;
+  private startedAt = 0;
+  /** Counts calls of `requestMark`: all, those before the mark in progress, and those before the last mark. */
+  private readonly requests = { made: 0, started: 0, served: 0 };
+  private breakCount = 0;
 
   constructor(private readonly options: LogArchiveOptions) {}
 
@@ -103,7 +108,16 @@ export class LogArchive {
 
   /** So often the log had gone on without the archive. */
   get lossCount(): number {
-    return this.positions?.lossCount ?? 0;
+    return (this.positions?.lossCount ?? 0) + this.breakCount;
+  }
+
+  /** Requests a mark that includes every write acknowledged so far, without waiting for the interval. */
+  requestMark(): void {
+    this.requests.made += 1;
+  }
+
+  get hasPendingRequest(): boolean {
+    return this.requests.served < this.requests.made;
   }
 
   /** To be called a few times a second. `facts`: null while there is no ring that can be acted on. */
@@ -131,11 +145,7 @@ export class LogArchive {
     if (worker === undefined) return;
     this.looker = worker;
     this.lookAt = now + silenceMs;
-    this.parts = facts.record.partitions.map(() => ({
-      worker: null,
-      failed: new Set(),
-      restUntil: -Infinity,
-    }));
+    this.assignment = new LogAssignment(facts.record.partitionCount);
     this.send(worker, { type: 'look', ...this.place });
   }
 
@@ -143,17 +153,18 @@ export class LogArchive {
     const { step } = this;
     if (step.type === 'gathering') return this.gather(step, now, facts);
     this.assign(positions, now, facts);
-    const { mark, everyMs } = this.options;
+    const { mark } = this.options;
     switch (step.type) {
       case 'resting':
-        if (now < this.markAt) return;
-        this.markAt = now + everyMs;
+        if (now < this.markAt && this.requests.started === this.requests.made) return;
+        this.requests.started = this.requests.made;
+        this.startedAt = now;
         this.step = { type: 'taking' };
         return mark.begin(now);
       case 'taking':
-        return this.take(mark.tick(now));
+        return this.take(mark.tick(now), now);
       case 'reaching':
-        return this.reach(positions, step, now, facts.record);
+        return this.reach(positions, step, now, facts);
       case 'writing':
         return this.write(step, now, facts);
     }
@@ -174,72 +185,58 @@ export class LogArchive {
   }
 
   private assign(positions: LoggedPositions, now: number, facts: SourceFacts): void {
-    const candidates = new Map<number, readonly (readonly WorkerId[])[]>();
-    const load = new Map<WorkerId, number>();
-    /** Everybody has tried. */
-    const hopeless = new Set<number>();
-    this.parts.forEach(({ worker, failed, restUntil }, partition) => {
-      if (worker !== null) load.set(worker, (load.get(worker) ?? 0) + 1);
-      if (worker !== null || now < restUntil) return;
-      const groups = candidatesFor(facts, partition, false);
-      const others = groups.map((group) => group.filter((id) => !failed.has(id)));
-      if (!others.some((group) => group.length > 0)) hopeless.add(partition);
-      const found = hopeless.has(partition) ? groups : others;
-      if (found.some((group) => group.length > 0)) candidates.set(partition, found);
-    });
-    if (candidates.size === 0) return;
-    for (const [worker, partitions] of shareOut(candidates, load)) {
-      const items = partitions.map((partition) => {
-        const takesGap = hopeless.has(partition) || !positions.isKnown(partition);
+    for (const [worker, assigned] of this.assignment.assign(now, facts)) {
+      const items = assigned.map(({ partition, isLastResort }) => {
+        const takesGap = isLastResort || !positions.isKnown(partition);
         return { partition, seq: positions.throughOf(partition), takesGap };
       });
-      for (const partition of partitions) Object.assign(this.parts[partition] ?? {}, { worker });
       this.send(worker, { type: 'follow', ...this.place, items });
       if (this.step.type === 'reaching') this.step.asked.delete(worker);
     }
   }
 
-  private take(found: ReturnType<MarkTaker['tick']>): void {
+  private take(found: ReturnType<MarkTaker['tick']>, now: number): void {
     if (found === 'waiting') return;
     if ('positions' in found) {
-      this.step = { type: 'reaching', mark: found, asked: new Set() };
+      this.step = { type: 'reaching', mark: found, asked: new Set(), since: now };
+      this.refusedSince = null;
       return;
     }
     // What there is goes out all the same.
     this.reason = `There is no mark: ${found.refused}.`;
-    this.step = { type: 'resting' };
-    const { run } = this.options;
-    for (const worker of new Set(this.parts.map((part) => part.worker)))
-      if (worker !== null) this.send(worker, { type: 'seal', run, items: [] });
+    this.refusedSince ??= this.startedAt;
+    const { run, everyMs } = this.options;
+    this.rest(now + Math.min(restMs, everyMs));
+    for (const worker of this.assignment.workers) this.send(worker, { type: 'seal', run, items: [] });
   }
 
   private reach(
     positions: LoggedPositions,
-    { mark, asked }: Extract<Step, { type: 'reaching' }>,
+    { mark, asked, since }: Extract<Step, { type: 'reaching' }>,
     now: number,
-    record: RingRecord,
+    facts: SourceFacts,
   ): void {
     const state = positions.reach(mark);
-    if (state === 'waiting') return this.askBehind(positions, mark, asked);
-    if (state === 'passed') {
-      this.step = { type: 'resting' };
-      this.markAt = Math.min(this.markAt, now + restMs);
-      return;
+    if (state === 'passed') return this.rest(now + Math.min(restMs, this.options.everyMs));
+    if (state === 'waiting') {
+      const late = now - since < laggingMs ? [] : mark.positions.filter((at) => positions.isBehind(at));
+      for (const { partition } of late) this.assignment.releaseIfLagging(partition, now, facts);
+      return this.askBehind(positions, mark, asked);
     }
     const draft = positions.draft(mark);
-    const written = this.markOf(mark, draft, record);
+    const written = this.markOf(mark, draft, facts.record);
     this.step = { type: 'writing', mark: written, draft, worker: null, askAt: now };
   }
 
   private askBehind(positions: LoggedPositions, mark: Mark, asked: Set<WorkerId>): void {
     const behind = new Set<WorkerId>();
     for (const position of mark.positions) {
-      const worker = this.parts[position.partition]?.worker ?? null;
+      const worker = this.assignment.workerOf(position.partition);
       if (worker !== null && !asked.has(worker) && positions.isBehind(position)) behind.add(worker);
     }
     for (const worker of behind) {
       asked.add(worker);
-      const own = mark.positions.filter(({ partition }) => this.parts[partition]?.worker === worker);
+      const own = mark.positions.filter(({ partition }) => this.assignment.workerOf(partition) === worker);
       const items = own.map(({ partition, seq }) => ({ partition, seq }));
       this.send(worker, { type: 'seal', run: this.options.run, items });
     }
@@ -260,14 +257,19 @@ export class LogArchive {
 
   private write(step: Extract<Step, { type: 'writing' }>, now: number, { workers }: SourceFacts): void {
     if (now < step.askAt) return;
-    const able = workers.all().filter((facts) => canTakePart(facts));
-    const worker = (able.find(({ id }) => this.involved.has(id)) ?? able[0])?.id;
-    if (worker === undefined) return;
+    const staying = workers.all().filter((facts) => canTakePart(facts));
+    // When the whole cluster shuts down, a worker that is leaving has to write the final mark.
+    const able = staying.length > 0 ? staying : workers.all().filter((facts) => canTakePart({ ...facts, leaving: false }));
+    const writer = able.find(({ id }) => this.involved.has(id)) ?? able[0];
+    if (writer === undefined) return;
+    const worker = writer.id;
     step.worker = worker;
     step.askAt = now + silenceMs;
-    const { number, wallMs } = step.mark;
+    const { number, first, wallMs } = step.mark;
     const content = Uint8Array.from(JSON.stringify(step.mark), (character) => character.charCodeAt(0));
-    this.send(worker, { type: 'mark', ...this.place, number, wallMs, content });
+    const order = { ...this.place, number, wallMs, content };
+    if (!isAble(writer.runId, 'rpo')) return this.send(worker, { type: 'mark', ...order });
+    this.send(worker, { type: 'checkedMark', ...order, continues: first < number, base: this.baseId });
   }
 
   reported(worker: WorkerId, report: LogReport, now: number, facts: SourceFacts | null): void {
@@ -278,11 +280,11 @@ export class LogArchive {
       case 'following':
         for (const { partition, seq } of report.items) {
           this.positions?.begun(partition, seq);
-          this.parts[partition]?.failed.clear();
+          this.assignment.confirm(partition);
         }
         return;
       case 'short':
-        return report.partitions.forEach((partition) => this.release(partition, worker, now));
+        return report.partitions.forEach((partition) => this.assignment.release(partition, worker, now));
       case 'stored':
         return this.positions?.stored(report);
       case 'delayed':
@@ -290,9 +292,13 @@ export class LogArchive {
         return;
       case 'lost':
         this.reason = report.reason;
-        return report.partitions.forEach((partition) => this.release(partition, worker, now + restMs));
+        return report.partitions.forEach((partition) => this.assignment.release(partition, worker, now + restMs));
       case 'marked':
         return this.marked(report, now);
+      case 'broken':
+        return this.broken(report, now);
+      case 'unusableBase':
+        return;
       case 'gathered':
         if (this.step.type === 'gathering') this.step.told.add(worker);
         return;
@@ -313,7 +319,7 @@ export class LogArchive {
     }
     const marked = newest !== null && this.isOfThisBranch(newest, facts) ? newest : null;
     this.row = { first: 0, sinceMs: 0, fromEpoch: 0, wallMs: 0, ...marked, number };
-    this.positions = new LoggedPositions(this.parts.length, marked?.partitions ?? null);
+    this.positions = new LoggedPositions(this.assignment.partitionCount, marked?.partitions ?? null);
     this.step = { type: 'gathering', asked: new Set(), told: new Set(), until: now + gatherMs };
   }
 
@@ -337,19 +343,31 @@ export class LogArchive {
     }
     this.row = step.mark;
     this.positions?.named(step.draft);
-    this.step = { type: 'resting' };
+    this.requests.served = this.requests.started;
+    // The next mark starts early enough to be stored within the interval, even if it takes twice as long.
+    const { everyMs } = this.options;
+    const leadMs = Math.min(everyMs / 2, Math.max(everyMs / 10, 2 * (now - this.startedAt)));
+    this.rest(this.startedAt + everyMs - leadMs);
   }
 
-  private release(partition: number, worker: WorkerId, restUntil: number): void {
-    const part = this.parts[partition];
-    if (part?.worker !== worker) return;
-    part.failed.add(worker);
-    Object.assign(part, { worker: null, restUntil });
+  /** Starts a new log range: the target has lost the previous mark, and possibly everything else. */
+  private broken({ number }: LogReportOf<'broken'>, now: number): void {
+    if (this.step.type !== 'writing' || this.step.mark.number !== number) return;
+    this.reason = 'The latest restore point has disappeared from the target.';
+    this.positions?.beginAnew();
+    this.breakCount += 1;
+    this.row = { ...this.row, sinceMs: 0, wallMs: 0 };
+    this.rest(now);
+  }
+
+  private rest(untilMs: number): void {
+    this.step = { type: 'resting' };
+    this.markAt = untilMs;
   }
 
   /** Its stream has ended: it has forgotten all that it had not stored. */
   disconnected(worker: WorkerId, now: number): void {
-    this.parts.forEach((_, partition) => this.release(partition, worker, now));
+    this.assignment.releaseAll(worker, now);
     if (this.step.type === 'gathering') this.step.asked.delete(worker);
     if (this.looker === worker) this.lookAt = now;
     if (this.step.type === 'writing' && this.step.worker === worker) this.step.askAt = now;

@@ -3,7 +3,7 @@
  * controller ends, a worker goes on for a while: the next controller gathers what it has.
  */
 import { identifier, messageBytesMax, partition } from '../protocol/message-fields.js';
-import { ascii, boolean, bytes, list, optional, position, struct, tagged, time } from '../protocol/wire.js';
+import { ascii, boolean, bytes, list, optional, position, struct, tagged, time, word } from '../protocol/wire.js';
 import type { Decoded } from '../protocol/wire.js';
 
 const partitionsMax = 65_536;
@@ -33,13 +33,25 @@ const follow = struct({
 /** End the file that is being written, once it goes so far; at once where nothing is named. */
 const seal = struct({ run: identifier, items: places });
 /** Write this mark: a `LogMark` as JSON in ASCII. */
-const mark = struct({ ...place, number: position, wallMs: time, content: bytes(messageBytesMax) });
+const markFields = { ...place, number: position, wallMs: time, content: bytes(messageBytesMax) };
+const mark = struct(markFields);
+/**
+ * Like `mark`, but first checks that the files on which the mark depends still exist. Requires the `rpo`
+ * capability.
+ */
+const checkedMark = struct({
+  ...markFields,
+  /** The mark continues a log range, so the previous mark must exist. */
+  continues: boolean,
+  /** The ID of the newest base backup; '' if none is known. */
+  base: ascii(64),
+});
 /** Tell the newest mark. */
 const look = struct(place);
 /** It is over: forget it. */
 const end = struct({ run: identifier });
 
-export const logOrderCodec = tagged({ follow, seal, mark, look, end, gather });
+export const logOrderCodec = tagged({ follow, seal, mark, look, end, gather, checkedMark });
 export type LogOrder = Decoded<typeof logOrderCodec>;
 export type LogOrderOf<T extends LogOrder['type']> = Extract<LogOrder, { type: T }>;
 
@@ -83,6 +95,10 @@ const looked = struct({
 });
 /** All that there was has been told. */
 const gathered = struct({ run: identifier });
+/** Sent instead of `marked`: the mark was not written because the previous mark no longer exists. */
+const broken = struct({ run: identifier, number: position });
+/** Sent before `marked`: the base backup no longer exists, or is encrypted to other recipients than the log. */
+const unusableBase = struct({ run: identifier, id: ascii(64), problem: word(['missing', 'recipients']) });
 
 export const logReportCodec = tagged({
   following,
@@ -93,6 +109,8 @@ export const logReportCodec = tagged({
   looked,
   gathered,
   short,
+  broken,
+  unusableBase,
 });
 export type LogReport = Decoded<typeof logReportCodec>;
 export type LogReportOf<T extends LogReport['type']> = Extract<LogReport, { type: T }>;

@@ -86,7 +86,8 @@ export class LoggedPositions {
     if (this.files.length > filesMax) this.beginAnew();
   }
 
-  private beginAnew(): void {
+  /** Starts a new log range at the current positions, which does not depend on any file written so far. */
+  beginAnew(): void {
     this.files = [];
     for (const part of this.parts) part.sinceSeq = part.throughSeq;
     this.gaps += 1;

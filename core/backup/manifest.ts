@@ -47,6 +47,8 @@ export interface Manifest {
   /** How far each partition that is in it goes. */
   partitions: MarkedPosition[];
   files: BackupFile[];
+  /** The public keys to which the data files are encrypted. Absent if there are none, and in older backups. */
+  recipients?: readonly string[];
 }
 
 /** What is wrong with a manifest, as a sentence. */
@@ -109,6 +111,7 @@ const manifestChecks: Record<string, Check> = {
   mark: (mark) => mark === null || hasFields({ wallMs: isNumber })(mark),
   partitions: isListOf(hasFields({ partition: isPartition, epoch: isCount, seq: isCount })),
   files: isListOf(isFile),
+  recipients: (keys) => keys === undefined || isListOf(isText)(keys),
 };
 
 /** @throws BadManifest */

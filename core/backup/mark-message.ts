@@ -10,6 +10,9 @@ const partitionsMax = 65_536;
 
 export const markRequest = struct({ requestId: position, step: word(['hold', 'letGo']) });
 
+/** Like `hold`, with a longer time limit for the pause. Requires the `rpo` capability. */
+export const longHoldRequest = struct({ requestId: position, holdMs: u16 });
+
 export const markReport = struct({
   requestId: position,
   step: word(['held', 'vouched']),

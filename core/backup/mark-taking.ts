@@ -6,11 +6,14 @@
  *   waiting ─▶ holding ──all have answered──▶ vouching ──all have vouched──▶ a mark
  *      ▲          └─────── too late, refused, somebody is away ──┘
  *      └──────────────────────── void, and tried again ◀─────────┘
+ *
+ * Writes resume after one round trip. The time limit of the pause only matters if a worker or the controller
+ * does not respond, so it starts short, and grows only when all workers responded but too slowly.
  */
 import type { ControlRequest } from '../protocol/control-message.js';
 import { isAble } from '../protocol/run-id.js';
 import type { RingRecord, WorkerId } from '../ring/ring-record.js';
-import { markVouchMs } from './mark.js';
+import { holdExpired, markHoldMaxMs, markHoldMs, markVouchMs } from './mark.js';
 import type { Mark, MarkedPosition } from './mark.js';
 import type { MarkReport } from './mark-message.js';
 
@@ -48,6 +51,8 @@ export class MarkTaking {
   private tries = 0;
   private tryAt = 0;
   private wall = 0;
+  /** Time limit of the write pause in the next attempt. */
+  private holdMs = markHoldMs;
 
   constructor(private readonly around: MarkSurroundings) {}
 
@@ -70,9 +75,12 @@ export class MarkTaking {
     if (attempt === null) {
       if (now >= this.tryAt) this.start(now);
     } else if (attempt.letGo === null) {
-      // Whoever holds lets go by itself long before.
-      if (now - attempt.startedAt >= markVouchMs) this.fail(`${nameFirst(attempt)} did not answer`, now);
-    } else if (now - attempt.letGo.at >= 2 * markVouchMs) {
+      if (now - attempt.startedAt >= markHoldMaxMs) {
+        // A longer pause would only delay the writes of the workers that do respond.
+        this.holdMs = markHoldMs;
+        this.fail(`${nameFirst(attempt)} did not answer`, now);
+      }
+    } else if (now - attempt.letGo.at >= markHoldMaxMs + markVouchMs) {
       this.fail(`${nameFirst(attempt)} did not vouch for its positions`, now);
     }
     return this.outcome;
@@ -101,7 +109,10 @@ export class MarkTaking {
       partitionCount,
       letGo: null,
     };
-    this.ask(this.attempt, 'hold');
+    const { holdMs } = this;
+    const isLong = holdMs > markHoldMs && primaries.every((id) => isAble(this.around.runIdOf(id), 'rpo'));
+    if (isLong) for (const id of primaries) this.around.send(id, { type: 'longHold', requestId, holdMs });
+    else this.ask(this.attempt, 'hold');
   }
 
   answered(worker: WorkerId, report: MarkReport, now: number): void {
@@ -109,6 +120,8 @@ export class MarkTaking {
     if (attempt?.requestId !== report.requestId) return;
     if (report.step !== (attempt.letGo === null ? 'held' : 'vouched')) return;
     if (!attempt.awaited.delete(worker)) return;
+    if (report.refused === holdExpired)
+      this.holdMs = Math.min(markHoldMaxMs, 2 * Math.max(this.holdMs, Math.ceil(now - attempt.startedAt)));
     if (report.refused !== '') return this.fail(`${worker}: ${report.refused}`, now);
     // A question that came twice was answered anew, and later.
     const told = attempt.positions.get(worker) ?? report.positions;
@@ -130,6 +143,7 @@ export class MarkTaking {
     const isWhole = found.size === partitionCount && positions.length === partitionCount;
     if (!isWhole) return this.fail('partitions were moving', now);
     this.attempt = null;
+    this.holdMs = markHoldMs;
     this.outcome = { wallMs, positions: positions.sort((a, b) => a.partition - b.partition) };
   }
 

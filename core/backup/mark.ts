@@ -18,7 +18,11 @@ export interface Mark {
   positions: MarkedPosition[];
 }
 
-/** So long a worker holds its writes for a mark; then it lets go by itself. */
+/** How long a worker pauses writes for a mark before it resumes them on its own. */
 export const markHoldMs = 50;
+/** The longest pause that the controller may request after a shorter one has expired too early. */
+export const markHoldMaxMs = 2_000;
+/** A worker's refusal when its pause expired before the controller released it. Part of the protocol. */
+export const holdExpired = 'it had to let its writes go';
 /** So long it then looks whether it may vouch for what it told. */
 export const markVouchMs = 1_000;

@@ -52,8 +52,12 @@ const markDigits = 10;
 
 /** Within the log's folder. Sorted by name they are in their order. */
 export function logMarkName(number: number, isoTime: string, attempt: string): string {
-  const padded = String(number).padStart(markDigits, '0');
-  return `marks/${padded}-${isoTime.replaceAll(':', '-')}-${attempt}.json`;
+  return `${logMarkPrefix(number)}${isoTime.replaceAll(':', '-')}-${attempt}.json`;
+}
+
+/** Returns the start of the name of the mark with this number, relative to the log directory. */
+export function logMarkPrefix(number: number): string {
+  return `marks/${String(number).padStart(markDigits, '0')}-`;
 }
 
 /** Null for any other file. `isoTime`: of the instant that it marks. */

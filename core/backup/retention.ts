@@ -184,7 +184,8 @@ export function planLogDeletion(files: readonly LogFile[], neededFromMs: number)
   marks.sort((a, b) => a.number - b.number);
   const firstRecent = marks.findIndex(({ changedAtMs }) => changedAtMs >= neededFromMs - filesStayMs);
   const old = firstRecent < 0 ? marks : marks.slice(0, firstRecent);
-  const cutoffMs = old.at(-3)?.changedAtMs ?? -Infinity;
+  const cutoffMs = old.at(-3)?.changedAtMs;
+  if (cutoffMs === undefined) return [];
   const segments = files.filter(({ name, changedAtMs }) => changedAtMs < cutoffMs && !parseLogMarkName(name));
   // The last old mark stays: replay starts at the last mark before its base backup.
   return [...old.slice(0, -1), ...segments].map(({ name }) => name);

@@ -3,7 +3,7 @@
  * peer port.
  */
 import { logOrderCodec, logReportCodec } from '../backup/log-message.js';
-import { markReport, markRequest } from '../backup/mark-message.js';
+import { longHoldRequest, markReport, markRequest } from '../backup/mark-message.js';
 import { restoreReport, restoreRequest } from '../backup/restore-message.js';
 import { backupOrderCodec, backupReportCodec } from '../backup/backup-message.js';
 import { keyRestoreOrderCodec, keyRestoreReport } from '../backup/key-restore-message.js';
@@ -171,6 +171,7 @@ export const controlRequestCodec = tagged({
   access: accessCopy,
   log: struct({ order: logOrderCodec }),
   keyRestore: struct({ order: keyRestoreOrderCodec }),
+  longHold: longHoldRequest,
 });
 /** A frame's content. */
 export const controlRequestFrameCodec = list(controlRequestCodec, 65_536);

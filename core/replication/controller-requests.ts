@@ -69,6 +69,8 @@ export class ControllerRequests {
         return this.access.tellController(controller);
       case 'mark':
         return this.writeHold.take(controller, request);
+      case 'longHold':
+        return this.writeHold.hold(controller, request.requestId, request.holdMs);
       // Carried out beside the machine.
       case 'restore':
       case 'relay':

@@ -22,6 +22,8 @@ const program = {
   description: 'Hands a volume out to the workers of a cluster, which keep their backups in it.',
 };
 
+const lingerMs = 8_000;
+
 const { values } = readSettings(program, settings, keyProblems);
 const { folder, host, logLevel: level, logFormat: format } = values;
 const logger = createLogger({ level, format, fields: { name: 'volume' }, counts: newLogCounts() });
@@ -29,4 +31,5 @@ endOnFailure(logger);
 const server = createClaimServer(new FolderTarget(folder), admissionOf(values, logger));
 const port = await listenOn(server, host, values.port);
 logger.info('the volume is handed out', { folder, host, port });
-stopOnSignals(() => process.exit(0));
+// When the cluster is deleted, this pod terminates with the workers, which still write a final restore point.
+stopOnSignals(() => setTimeout(() => process.exit(0), lingerMs));

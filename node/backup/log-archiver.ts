@@ -14,6 +14,7 @@ import { putData } from './data-files.js';
 import type { StoredData } from './data-files.js';
 import { findMarks, readMark } from './log-marks.js';
 import type { FromLogArchiver, LogPlace, ToLogArchiver } from './log-messages.js';
+import { baseProblem, hasMark } from './mark-dependencies.js';
 import { TailFile } from './tail-file.js';
 import { putChecked, TargetFailure } from './target.js';
 import type { Target } from './target.js';
@@ -40,6 +41,8 @@ export class LogArchiver {
   private readonly fileBytes: number;
   private tail: TailFile;
   private files = 0;
+  /** The name of the last mark that this process wrote. */
+  private lastMark = '';
   /** Messages are dealt with in their order, one after the other. */
   private order: Promise<void> = Promise.resolve();
   /** The file before the one that is being filled, on its way. */
@@ -119,11 +122,27 @@ export class LogArchiver {
     }
   }
 
-  private async writeMark({ number, wallMs, content }: LogOrderOf<'mark'>): Promise<void> {
+  private async writeMark(order: LogOrderOf<'mark' | 'checkedMark'>): Promise<void> {
     const { target, place, attempt } = this.options;
-    const name = logMarkName(number, new Date(wallMs).toISOString(), attempt);
-    const reason = await failureOf(() => putChecked(target, `${logFolder(place.folder)}/${name}`, content));
-    this.report({ type: 'marked', run: place.run, number, reason });
+    const { run, folder } = place;
+    const { number, wallMs, content } = order;
+    const name = `${logFolder(folder)}/${logMarkName(number, new Date(wallMs).toISOString(), attempt)}`;
+    const log = { isIntact: true };
+    const reason = await failureOf(async () => {
+      if (order.type === 'checkedMark') log.isIntact = await this.checkDependencies(order);
+      if (!log.isIntact) return;
+      await putChecked(target, name, content);
+      this.lastMark = name;
+    });
+    this.report(log.isIntact ? { type: 'marked', run, number, reason } : { type: 'broken', run, number });
+  }
+
+  /** Reports an unusable base backup, and returns false if the previous mark is missing. */
+  private async checkDependencies({ number, continues, base }: LogOrderOf<'checkedMark'>): Promise<boolean> {
+    const { target, place } = this.options;
+    const problem = base === '' ? null : await baseProblem(target, place.folder, base);
+    if (problem !== null) this.report({ type: 'unusableBase', run: place.run, id: base, problem });
+    return !continues || hasMark(target, place.folder, number - 1, this.lastMark);
   }
 
   private async gather(): Promise<void> {

@@ -40,8 +40,9 @@ const feedMs = 1_000;
 const turnsAlone = 600;
 /** A controller that is being replaced, and the next one. */
 const runsMax = 2;
+// Restore points wait for this process, so it must not starve on a busy host.
 const startArchiver: StartChild = (told, ended) =>
-  startChild('./log-process.js', (message) => told(message as FromLogArchiver), ended);
+  startChild('./log-process.js', (message) => told(message as FromLogArchiver), ended, 'normal');
 
 function repeatByTimer(everyMs: number, run: () => void): () => void {
   const timer = setInterval(run, everyMs);
@@ -85,7 +86,7 @@ export class LogHost {
     left.run.gather(run, report);
   }
 
-  private begin(controller: string, order: LogOrderOf<'follow' | 'mark' | 'look'>): LogRun {
+  private begin(controller: string, order: LogOrderOf<'follow' | 'mark' | 'checkedMark' | 'look'>): LogRun {
     const { worker, replicas, report, logger, startChild: start = startArchiver } = this.options;
     const link: { hosted: Hosted | undefined } = { hosted: undefined };
     const child = start(

@@ -10,7 +10,7 @@ export type ToLogArchiver =
   | { type: 'entries'; packed: Uint8Array }
   /** What it was sent becomes a file now. */
   | { type: 'seal' }
-  | { type: 'mark'; order: LogOrderOf<'mark'> }
+  | { type: 'mark'; order: LogOrderOf<'mark' | 'checkedMark'> }
   | { type: 'look' }
   /** Tell when all that it was sent is stored. */
   | { type: 'gather' };

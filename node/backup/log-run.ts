@@ -47,6 +47,7 @@ export class LogRun {
         this.sealing = order.items;
         return this.feed();
       case 'mark':
+      case 'checkedMark':
         this.markNumber = order.number;
         return this.child.send({ type: 'mark', order });
       case 'look':
@@ -113,9 +114,13 @@ export class LogRun {
         if (this.committed.taken(message.bytes) || this.sealing !== null) this.feed();
         return;
       case 'report':
-        // Of another controller's mark.
-        if (message.report.type === 'marked' && message.report.number !== this.markNumber) return;
-        if (message.report.type === 'marked') this.markNumber = null;
+        if (message.report.type === 'marked' || message.report.type === 'broken') {
+          // The mark was requested by another controller.
+          if (message.report.number !== this.markNumber) return;
+          this.markNumber = null;
+        }
+        // The controller that took over did not request the check, and may not know this message.
+        if (message.report.type === 'unusableBase' && this.markNumber === null) return;
         if (message.report.type === 'looked') this.isLooking = false;
         if (message.report.type === 'stored') this.remember(message.report);
         return this.report({ ...message.report, run: this.run });

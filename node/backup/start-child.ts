@@ -16,13 +16,14 @@ export function startChild(
   program: string,
   told: (message: unknown) => void,
   ended: (reason: string) => void,
+  priority: 'low' | 'normal' = 'low',
 ): Child<object> {
   const child = fork(fileURLToPath(new URL(program, import.meta.url)), [], {
     execArgv: childOptions,
     serialization: 'advanced',
     stdio: ['ignore', 'inherit', 'inherit', 'ipc'],
   });
-  giveWay(child.pid);
+  if (priority === 'low') giveWay(child.pid);
   let isWanted = true;
   const end = (reason: string) => {
     if (isWanted) ended(reasonText(reason));

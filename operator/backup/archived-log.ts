@@ -15,7 +15,8 @@ import { asciiJson } from '../../platform/http/reply.js';
 import type { LogMeasurements } from '../metrics/log-measurements.js';
 import type { Clock } from '../ports.js';
 import { AskedMark } from './backups.js';
-import type { Backups, Survey } from './backups.js';
+import type { Backups } from './backups.js';
+import { BaseBackups } from './base-backups.js';
 
 export interface LogWish {
   target: TargetSpec;
@@ -33,7 +34,7 @@ export interface ArchivedLogOptions {
   release: string;
   clock: Clock;
   measured: LogMeasurements;
-  backups: Pick<Backups, 'begin' | 'survey' | 'current' | 'logMs'>;
+  backups: Pick<Backups, 'begin' | 'survey' | 'current' | 'configure'>;
   view: () => ControllerView;
   takeMark: (done: (outcome: Mark | { refused: string }) => void) => void;
   send: (worker: WorkerId, order: LogOrder) => void;
@@ -44,25 +45,20 @@ interface Running {
   /** Where it goes, and which life and branch of the store it is of. */
   place: string;
   archive: LogArchive;
-  /** Since when nothing is missing of the log, when a backup was last looked for that it leads on from. */
-  lookedSinceMs: number;
+  bases: BaseBackups;
   losses: number;
+  /** Number of workers that were shutting down at the last tick. */
+  leaving: number;
+  /** The final restore point has been requested. */
+  isFinal: boolean;
 }
 
 const tickMs = 250;
-const surveyEveryMs = 3_600_000;
-const surveyAgainMs = 30_000;
-/** Where the log has one gap after the other, backups would never end. */
-const baseEveryMs = 1_800_000;
-const baseWithinMs = 6 * 3_600_000;
 
 export class ArchivedLog {
   private wish: LogWish | null = null;
   private running: Running | null = null;
   private tickedAt = -Infinity;
-  private surveyAt = -Infinity;
-  private baseAt = -Infinity;
-  private isLooking = false;
   private reason = '';
   private runs = 0;
 
@@ -71,7 +67,7 @@ export class ArchivedLog {
   /** May be told again and again. Null: there is no target. */
   want(wish: LogWish | null): void {
     this.wish = wish !== null && wish.keepMs > 0 ? wish : null;
-    this.options.backups.logMs = wish?.keepMs ?? null;
+    this.options.backups.configure(wish);
   }
 
   /** Nothing is to be done between two ticks. */
@@ -88,11 +84,13 @@ export class ArchivedLog {
     const seen = view();
     const facts = factsOf(seen);
     const running = this.keepRunning(seen);
-    if (running === null) return;
-    measured.wanted(clock.wall());
+    if (running === null || this.wish === null) return;
+    measured.wanted(clock.wall(), this.wish.everyMs);
+    this.markBeforeExit(running, seen);
     this.act(running.archive.tick(now, facts));
     this.measure(running);
-    this.keepBase(running, now);
+    // A backup that starts now would be cancelled.
+    if (!running.isFinal) running.bases.tick(now, this.wish.keepMs);
   }
 
   private keepRunning({ record, life, branch, halted }: ControllerView): Running | null {
@@ -111,7 +109,8 @@ export class ArchivedLog {
     this.end();
     const mark = new AskedMark(takeMark);
     const archive = new LogArchive({ run: this.newRun(), target, folder, release, branch, everyMs, mark });
-    this.running = { place, archive, lookedSinceMs: 0, losses: 0 };
+    const bases = new BaseBackups(archive, wish.target, options);
+    this.running = { place, archive, bases, losses: 0, leaving: 0, isFinal: false };
     return this.running;
   }
 
@@ -126,9 +125,9 @@ export class ArchivedLog {
 
   private measure(running: Running): void {
     const { measured, note } = this.options;
-    const { markedMs, sinceMs, lossCount, reason } = running.archive;
+    const { markedMs, lossCount, reason } = running.archive;
     measured.markedMs = markedMs;
-    if (measured.fromMs < sinceMs) measured.fromMs = 0;
+    measured.problem = reason;
     if (lossCount > running.losses) {
       measured.gaps += lossCount - running.losses;
       running.losses = lossCount;
@@ -138,40 +137,39 @@ export class ArchivedLog {
     this.reason = reason;
   }
 
-  /** The log alone restores nothing: it leads on from a backup. */
-  private keepBase(running: Running, now: number): void {
-    const { sinceMs } = running.archive;
-    const { backups } = this.options;
-    if (sinceMs === 0 || this.isLooking || this.wish === null || backups.current !== null) return;
-    if (now < this.surveyAt && sinceMs === running.lookedSinceMs) return;
-    this.isLooking = true;
-    this.surveyAt = now + surveyEveryMs;
-    running.lookedSinceMs = sinceMs;
-    const { target } = this.wish;
-    backups.survey(target, null, (survey) => {
-      this.isLooking = false;
-      if (this.running !== running) return;
-      const bases = instantsFrom(survey, sinceMs);
-      if (bases.length > 0) this.options.measured.fromMs = Math.min(...bases);
-      else if (survey.reason === '') this.makeBase(target);
-      else this.surveyAt = this.options.clock.now() + surveyAgainMs;
-    });
+  /**
+   * Requests a mark when a worker starts to shut down. While all workers shut down, nothing will archive their
+   * last writes later, so marks are written continuously.
+   */
+  private markBeforeExit(running: Running, { workers }: ControllerView): void {
+    const connected = workers.all().filter((facts) => facts.connected);
+    const leaving = connected.filter((facts) => facts.leaving).length;
+    const areAllLeaving = leaving > 0 && leaving === connected.length;
+    const isIdle = !running.archive.hasPendingRequest && !running.isFinal;
+    if (leaving > running.leaving || (areAllLeaving && isIdle)) running.archive.requestMark();
+    running.leaving = leaving;
   }
 
-  private makeBase(target: TargetSpec): void {
-    const { backups, clock, note } = this.options;
-    const now = clock.now();
-    this.surveyAt = Math.max(now + surveyAgainMs, this.baseAt);
-    if (now < this.baseAt) return;
-    const begun = backups.begin({ target, withinMs: baseWithinMs, keepUntilMs: 0 });
-    if ('refused' in begun) return;
-    this.baseAt = now + baseEveryMs;
-    note('a backup is made for the archived log to lead on from', { id: begun.id });
+  /**
+   * Writes a final restore point before the controller stops. Call it repeatedly while the controller ticks.
+   *
+   * @returns `written` once a restore point includes all writes acknowledged before the first call;
+   *   `impossible` if the log is not archived or no worker is connected.
+   */
+  finish(): 'pending' | 'written' | 'impossible' {
+    const { running } = this;
+    if (running === null) return 'impossible';
+    if (!running.isFinal) running.archive.requestMark();
+    running.isFinal = true;
+    if (!running.archive.hasPendingRequest) return 'written';
+    return this.options.view().workers.all().some(({ connected }) => connected) ? 'pending' : 'impossible';
   }
 
   reported(worker: WorkerId, report: LogReport): void {
     const { clock, view, measured } = this.options;
     if (report.type === 'stored') measured.bytes += report.bytes;
+    if (report.type === 'unusableBase') this.running?.bases.unusable(report);
+    if (report.type === 'broken') this.running?.bases.filesLost();
     this.running?.archive.reported(worker, report, clock.now(), factsOf(view()));
   }
 
@@ -186,6 +184,7 @@ export class ArchivedLog {
 
   /** The controller ends: the workers keep what they have for the next one. */
   stop(): void {
+    this.running?.bases.stop();
     this.running = null;
     this.options.measured.ended();
   }
@@ -193,10 +192,4 @@ export class ArchivedLog {
 
 function factsOf({ record, workers, view }: ControllerView): SourceFacts | null {
   return record === null || view === null ? null : { record, workers };
-}
-
-/** Of the good backups that are no older. */
-function instantsFrom({ backups }: Survey, sinceMs: number): number[] {
-  const good = backups.filter(({ outcome }) => outcome === 'good');
-  return good.map(({ markMs }) => markMs ?? 0).filter((markMs) => markMs >= sinceMs);
 }

@@ -4,24 +4,30 @@ import type { BackupMeasurements } from '../metrics/backup-measurements.js';
 import type { OperatorMeasurements } from '../metrics/operator-measurements.js';
 
 type Told = Pick<BackupSnapshot, 'state' | 'text'>;
-type Measured = Pick<OperatorMeasurements, 'backups'> & { log: { restorable: Restorable } };
-type Restorable = BackupSnapshot['restorable'];
+type Measured = Pick<OperatorMeasurements, 'backups' | 'log'>;
 
 export function backupHealth({ backups, log }: Measured, wallMs: number): BackupSnapshot {
   const { lastGoodMs, lastGoodBytes } = backups;
   const { restorable } = log;
-  return { ...stateOf(backups, restorable, wallMs), lastGoodMs, lastGoodBytes, restorable };
+  return { ...stateOf(backups, log, wallMs), lastGoodMs, lastGoodBytes, restorable };
 }
 
-function stateOf(measured: BackupMeasurements, restorable: Restorable, wallMs: number): Told {
+function stateOf(measured: BackupMeasurements, log: Measured['log'], wallMs: number): Told {
   const { lastGoodMs, failure, hasTarget, isKnown, lookFailure } = measured;
+  const { restorable } = log;
   const newest =
     lastGoodMs === 0 ? 'There is no good backup' : `The newest good backup is of ${timeText(lastGoodMs)}`;
   if (failure !== '') return { state: 'failed', text: `The last backup has failed: ${failure} ${newest}` };
-  if (hasTarget && !isKnown && lastGoodMs === 0) {
-    if (lookFailure === '')
-      return { state: 'unknown', text: 'Nobody has looked yet which backups there are' };
-    return { state: 'failed', text: `Nobody can tell which backups there are: ${lookFailure}` };
+  if (measured.areLost) return { state: 'failed', text: 'All backups have disappeared from the target' };
+  if (hasTarget && lookFailure !== '')
+    return { state: 'failed', text: `Cannot list the backups in the target: ${lookFailure}` };
+  if (hasTarget && !isKnown && lastGoodMs === 0)
+    return { state: 'unknown', text: 'Nobody has looked yet which backups there are' };
+  if (lastGoodMs > 0 && log.missesObjective(wallMs)) {
+    const latest = timeText(log.latestPointMs === 0 ? lastGoodMs : log.latestPointMs);
+    const cause = log.problem === '' ? '' : `: ${log.problem.replace(/\.$/, '')}`;
+    const objective = `the recovery point objective of ${log.objectiveMs / 1_000} s`;
+    return { state: 'late', text: `The latest restore point (${latest}) is older than ${objective}${cause}` };
   }
   const dueMs = measured.dueMs();
   if (dueMs !== null && wallMs > dueMs)

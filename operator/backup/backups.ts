@@ -2,12 +2,14 @@
  * The backups of one controller: at most one at a time, and besides that looks at those that there are. What
  * a backup does is decided in `core/backup/backup-run.ts`; this brings it ticks, reports and marks.
  */
+import path from 'node:path';
 import type { BackupOrder, BackupReport, BackupReportOf } from '../../core/backup/backup-message.js';
 import { BackupRun } from '../../core/backup/backup-run.js';
 import type { BackupProgress, MarkTaker, SentOrder } from '../../core/backup/backup-run.js';
 import type { Mark } from '../../core/backup/mark.js';
 import { backupIdOf, storeFolder } from '../../core/backup/names.js';
 import type { RetentionPolicy } from '../../core/backup/retention.js';
+import { formatTarget } from '../../core/backup/target-spec.js';
 import type { TargetSpec } from '../../core/backup/target-spec.js';
 import type { ControllerView } from '../../core/control/status/controller-view.js';
 import { isAble } from '../../core/protocol/run-id.js';
@@ -43,11 +45,15 @@ interface Surveying {
   run: string;
   worker: WorkerId;
   giveUpAt: number;
+  location: string;
+  startedAtMs: number;
   done: (survey: Survey) => void;
 }
 
 const tickMs = 250;
 const surveyMs = 600_000;
+/** Without a log archive, whose marks check the target, it is surveyed at this interval. */
+const checkEveryMs = 600_000;
 /** Of those that are over: for people to look at. */
 const recentMax = 20;
 
@@ -59,10 +65,23 @@ export class Backups {
   private tickedAt = -Infinity;
   /** The newest first. */
   readonly recent: BackupProgress[] = [];
-  /** For so long the archived log is kept; null while there is none. */
-  logMs: number | null = null;
+  /** The configured target and the length of its recovery window; null if there is no target. */
+  private configured: { target: TargetSpec; keepMs: number } | null = null;
+  /** The location of the backup in progress. */
+  private location = '';
+  private surveyedAt = Infinity;
 
   constructor(private readonly options: BackupsOptions) {}
+
+  /** Sets the target whose backups determine the reported health. */
+  configure(configured: { target: TargetSpec; keepMs: number } | null): void {
+    this.configured = configured;
+    this.options.measured.useTarget(configured === null ? '' : locationOf(configured.target));
+  }
+
+  private affectsHealth(location: string): boolean {
+    return this.configured === null || locationOf(this.configured.target) === location;
+  }
 
   get isIdle(): boolean {
     return this.run === null && this.surveying.length === 0;
@@ -98,8 +117,11 @@ export class Backups {
     const times = { begunAtMs: wallMs, keepUntilMs, deadline: now + withinMs };
     const mark = new AskedMark(this.options.takeMark);
     this.target = place.target;
+    this.location = locationOf(target);
+    const { recipients } = target;
+    const encryption = recipients === undefined ? {} : { recipients };
     this.run = new BackupRun(
-      { ...place, ...times, release, clusterId, life, mark },
+      { ...place, ...times, release, clusterId, life, mark, encryption },
       record.partitionCount,
       now,
     );
@@ -126,10 +148,12 @@ export class Backups {
     const pruner = able.find(({ runId }) => isAble(runId, 'rpo'));
     const worker = (pruner ?? able[0])?.id;
     const run = randomId();
+    this.surveyedAt = clock.now();
     if (worker === undefined) return done(unanswered(run, 'no worker is there that could look'));
-    this.surveying.push({ run, worker, giveUpAt: clock.now() + surveyMs, done });
+    const times = { giveUpAt: clock.now() + surveyMs, startedAtMs: clock.wall() };
+    this.surveying.push({ run, worker, ...times, location: locationOf(target), done });
     const order = { run, ...this.placeOf(target), wallMs: clock.wall(), busy: this.current?.id ?? '' };
-    const { logMs } = this;
+    const logMs = this.configured?.keepMs ?? null;
     // Older workers ignore backup ownership and log gaps, so they must not delete anything.
     if (pruner === undefined) send(worker, { type: 'survey', ...order, keep: null, logMs: null });
     else if (keep === null) send(worker, { type: 'survey', ...order, keep, logMs });
@@ -139,6 +163,8 @@ export class Backups {
   /** To be called with each tick of the controller. */
   tick(): void {
     const now = this.options.clock.now();
+    if (this.configured?.keepMs === 0 && now - this.surveyedAt >= checkEveryMs)
+      this.survey(this.configured.target, null, () => undefined);
     if (this.isIdle || now - this.tickedAt < tickMs) return;
     this.tickedAt = now;
     const late = this.surveying.filter(({ giveUpAt }) => now >= giveUpAt);
@@ -157,7 +183,7 @@ export class Backups {
     const { id, phase, reason, bytes, begunAtMs, endedAtMs } = progress;
     this.recent.unshift(progress);
     this.recent.length = Math.min(this.recent.length, recentMax);
-    this.options.measured.over(progress);
+    this.options.measured.over(progress, this.affectsHealth(this.location));
     this.options.note('backup ended', { id, phase, reason, bytes, tookMs: endedAtMs - begunAtMs });
   }
 
@@ -175,8 +201,10 @@ export class Backups {
     this.surveying = this.surveying.filter((other) => other !== asked);
     this.options.send(asked.worker, { type: 'end', run: asked.run });
     const { measured } = this.options;
-    if (survey.reason === '') measured.found(survey.backups);
-    else measured.lookFailure = survey.reason;
+    if (this.affectsHealth(asked.location)) {
+      if (survey.reason === '') measured.found(survey.backups, asked.startedAtMs);
+      else measured.lookFailure = survey.reason;
+    }
     asked.done(survey);
   }
 
@@ -190,6 +218,12 @@ export class Backups {
   stop(): void {
     this.act(this.run?.cancel('The controller was stopped.', this.options.clock.wall()) ?? []);
   }
+}
+
+/** Returns a string that identifies where a target is, regardless of its encryption. */
+function locationOf(target: TargetSpec): string {
+  if ('folder' in target) return path.resolve(target.folder);
+  return formatTarget('claim' in target ? { claim: target.claim } : target);
 }
 
 function unanswered(run: string, reason: string): Survey {

@@ -190,7 +190,8 @@ export class ClusterReconciler {
     const { host, events, clusterKey, certificate } = this.options;
     if (observation === null || observation.cluster.deleted) {
       // Nobody asks for it any more: what there is goes by its owner, and nothing may hold that up.
-      host.stop();
+      await host.writeFinalRestorePoint();
+      if (this.isStillActive()) host.stop();
       return true;
     }
     const { cluster, statefulSet } = observation;

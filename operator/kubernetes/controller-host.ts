@@ -7,6 +7,7 @@ import type { Limits } from '../../core/limits.js';
 import type { AccessCopy } from '../../core/protocol/access-copy.js';
 import type { ClusterStatus } from '../../core/control/status/cluster-status.js';
 import type { Backups } from '../backup/backups.js';
+import { writeFinalRestorePoint } from '../backup/final-restore-point.js';
 import type { KeyRestores } from '../backup/key-restores.js';
 import { packageVersion } from '../../platform/metrics/expose-process.js';
 import type { ControllerView } from '../../core/control/status/controller-view.js';
@@ -129,6 +130,13 @@ export class ControllerHost {
     while (this.running?.controller.finish() === false && timers.now() < giveUpAt) {
       await new Promise<void>((resolve) => timers.after(limits.tickMs, resolve));
     }
+  }
+
+  /** Resolves when the controller, if one is running, has written a final restore point or timed out. */
+  async writeFinalRestorePoint(): Promise<void> {
+    const { timers, note } = this.options;
+    const log = this.running?.controller.log;
+    if (log !== undefined) await writeFinalRestorePoint(log, timers, (message) => note({ message, fields: {} }));
   }
 
   facts(): ControllerFacts | null {

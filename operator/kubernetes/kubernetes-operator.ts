@@ -168,7 +168,7 @@ export class KubernetesOperator {
   /** Ends what partitions wait for, then gives the Lease back; the rest is the next one's. */
   async stop(): Promise<void> {
     try {
-      await this.host.finish(finishMs);
+      await Promise.all([this.host.writeFinalRestorePoint(), this.host.finish(finishMs)]);
     } finally {
       this.backups.stop();
       this.restores.stop();

@@ -15,8 +15,12 @@ export class BackupMeasurements {
   lookFailure = '';
   /** Since this process began, by how they ended. */
   readonly ended = { good: 0, partial: 0, failed: 0 };
-  /** Why the last one that ended has failed, as a sentence; '' if it has not. */
+  /** Why the last backup to the configured target failed or is partial; '' if it is good. */
   failure = '';
+  /** The target had a good backup, and now has none. */
+  areLost = false;
+  private target = '';
+  private lastGoodEndedAtMs = 0;
   /** The instant that the newest good one shows; 0 while none is known. */
   lastGoodMs = 0;
   /** Of that one. */
@@ -49,24 +53,51 @@ export class BackupMeasurements {
     return Math.max(0, wallMs - this.testSinceMs - this.testEveryMs - testGraceMs);
   }
 
-  over({ phase, reason, markMs, bytes }: BackupProgress): void {
+  /** Discards what is known about the previous target if `target` is a different one. */
+  useTarget(target: string): void {
+    if (target === this.target) return;
+    this.target = target;
+    this.isKnown = false;
+    this.areLost = false;
+    this.lookFailure = '';
+    this.failure = '';
+    this.setLastGood(0, 0);
+  }
+
+  /**
+   * Records a completed backup.
+   *
+   * @param affectsHealth - False for a backup to another location than the configured target.
+   */
+  over({ phase, reason, markMs, bytes, endedAtMs }: BackupProgress, affectsHealth = true): void {
     if (phase === 'Good') this.ended.good += 1;
     else if (phase === 'Partial') this.ended.partial += 1;
     else this.ended.failed += 1;
-    this.failure = phase === 'Failed' ? reason || 'Nobody knows why.' : '';
-    if (phase === 'Good') this.sawGood(markMs ?? 0, bytes);
+    if (!affectsHealth) return;
+    const cause = reason || 'No reason was reported.';
+    this.failure = phase === 'Good' ? '' : phase === 'Partial' ? `It is partial (${cause}).` : cause;
+    if (phase !== 'Good') return;
+    this.lastGoodEndedAtMs = endedAtMs;
+    this.areLost = false;
+    this.setLastGood(markMs ?? 0, bytes);
   }
 
-  /** What a target holds, read from its manifests. */
-  found(backups: readonly BackupSummary[]): void {
+  /**
+   * Records the backups found in the target, which replace what was known before.
+   *
+   * @param startedAtMs - When the listing started. It may lack a backup that completed later.
+   */
+  found(backups: readonly BackupSummary[], startedAtMs = Infinity): void {
     this.isKnown = true;
     this.lookFailure = '';
-    for (const { outcome, markMs, bytes } of backups)
-      if (outcome === 'good') this.sawGood(markMs ?? 0, bytes);
+    if (startedAtMs < this.lastGoodEndedAtMs) return;
+    const good = backups.filter(({ outcome }) => outcome === 'good');
+    const [newest] = good.sort((a, b) => (b.markMs ?? 0) - (a.markMs ?? 0));
+    this.areLost = newest === undefined && (this.areLost || this.lastGoodMs > 0);
+    this.setLastGood(newest?.markMs ?? 0, newest?.bytes ?? 0);
   }
 
-  private sawGood(markMs: number, bytes: number): void {
-    if (markMs <= this.lastGoodMs) return;
+  private setLastGood(markMs: number, bytes: number): void {
     this.lastGoodMs = markMs;
     this.lastGoodBytes = bytes;
   }

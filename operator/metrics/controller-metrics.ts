@@ -85,7 +85,7 @@ export const backupMetrics = {
     'Backups that have ended, by result. partial: it shows no one instant, or partitions are missing.',
     { result: ['good', 'partial', 'failed'] },
   ),
-  hasFailed: gauge('kvorum_backup_last_failed', '1 if the backup that ended last has failed.'),
+  hasFailed: gauge('kvorum_backup_last_failed', '1 if the last backup to the configured target failed or is partial, or if its backups have disappeared.'),
   lastGood: gauge(
     'kvorum_backup_last_good_timestamp_seconds',
     'The instant that the newest good backup shows, as Unix time; 0 while none is known.',
@@ -105,7 +105,11 @@ export const backupMetrics = {
   ),
   logLag: gauge(
     'kvorum_backup_log_lag_seconds',
-    'Age of the newest instant up to which the archived log leads: so much would be lost with all disks. 0 if none is kept.',
+    'Age of the latest restore point: later writes would be lost with all disks. 0 if the log is not archived.',
+  ),
+  objective: gauge(
+    'kvorum_backup_recovery_point_objective_seconds',
+    'The configured maximum age of the latest restore point. 0 if the log is not archived.',
   ),
   logBytes: counter('kvorum_backup_log_bytes_total', 'Written into the target of backups as log.'),
   logGaps: counter(

@@ -136,13 +136,14 @@ function exposeBackups(metrics: Metrics, { backups, log }: OperatorMeasurements)
   metrics.total(backupMetrics.ended, () =>
     Object.entries(backups.ended).map(([result, count]) => [{ result }, count] as const),
   );
-  metrics.gauge(backupMetrics.hasFailed, () => (backups.failure === '' ? 0 : 1));
+  metrics.gauge(backupMetrics.hasFailed, () => (backups.failure !== '' || backups.areLost ? 1 : 0));
   metrics.gauge(backupMetrics.lastGood, () => backups.lastGoodMs / 1_000);
   metrics.gauge(backupMetrics.lastGoodBytes, () => backups.lastGoodBytes);
   metrics.gauge(backupMetrics.late, () => backups.lateMs(Date.now()) / 1_000);
   metrics.gauge(backupMetrics.lastTest, () => backups.lastTestMs / 1_000);
   metrics.gauge(backupMetrics.testLate, () => backups.testLateMs(Date.now()) / 1_000);
   metrics.gauge(backupMetrics.logLag, () => log.lagMs(Date.now()) / 1_000);
+  metrics.gauge(backupMetrics.objective, () => log.objectiveMs / 1_000);
   metrics.total(backupMetrics.logBytes, () => log.bytes);
   metrics.total(backupMetrics.logGaps, () => log.gaps);
 }

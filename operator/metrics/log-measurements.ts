@@ -1,36 +1,58 @@
-/** How far behind the archived log is: for metrics, and for whoever shows the state of backups. */
+/** The state of the log archive and the age of the latest restore point, for metrics and the status. */
+
+/** How far the latest restore point may exceed the objective before the status and the alert report it. */
+export const objectiveGraceMs = 15_000;
+
 export class LogMeasurements {
-  /** Up to here any instant can be restored, given a backup; 0 while none is known. */
+  /** Time of the newest mark; 0 if none is known. It is restorable only if there is a base backup. */
   markedMs = 0;
-  /** The instant of the oldest backup that the log leads on from; 0 while none is known. */
+  /** Start of the current recovery window; 0 if the log has no known base backup. */
   fromMs = 0;
-  /** Written into the target since this process began. */
+  /** The latest time that can be restored, from the log or from a backup alone; 0 if none is known. */
+  latestPointMs = 0;
+  /** The recovery point objective; 0 if this controller does not archive the log. */
+  objectiveMs = 0;
+  /** Why the last attempt to archive the log failed; '' if it succeeded. */
+  problem = '';
+  /** Bytes written to the target since this process started. */
   bytes = 0;
-  /** Times that the log went on without the archive. */
+  /** Number of gaps in the archive since this process started. */
   gaps = 0;
-  /** 0 while no log is to be archived here. */
   private wantedSinceMs = 0;
 
-  wanted(wallMs: number): void {
+  /** Records that this controller archives the log. */
+  wanted(wallMs: number, objectiveMs: number): void {
     if (this.wantedSinceMs === 0) this.wantedSinceMs = wallMs;
+    this.objectiveMs = objectiveMs;
   }
 
-  /** Nobody wants it any more, or another controller looks after it. */
+  /** Records that archiving is disabled, or that another controller has taken over. */
   ended(): void {
     this.wantedSinceMs = 0;
+    this.objectiveMs = 0;
     this.markedMs = 0;
     this.fromMs = 0;
+    this.latestPointMs = 0;
+    this.problem = '';
   }
 
-  /** Between these two any instant can be restored; null while none is known. */
+  /** The current point-in-time recovery window; null if none is known. */
   get restorable(): { fromMs: number; toMs: number } | null {
     const { fromMs, markedMs: toMs } = this;
     return fromMs === 0 || toMs < fromMs ? null : { fromMs, toMs };
   }
 
-  /** What would be lost if all disks were lost now; 0 if no log is archived. */
+  /**
+   * Returns the age of the latest restore point, or 0 if the log is not archived. Without a known restore
+   * point, returns a lower bound: the time since the newest mark or the start of archiving, whichever is longer.
+   */
   lagMs(wallMs: number): number {
     if (this.wantedSinceMs === 0) return 0;
-    return Math.max(0, wallMs - (this.markedMs === 0 ? this.wantedSinceMs : this.markedMs));
+    const bound = Math.min(this.wantedSinceMs, this.markedMs === 0 ? Infinity : this.markedMs);
+    return Math.max(0, wallMs - (this.latestPointMs === 0 ? bound : this.latestPointMs));
+  }
+
+  missesObjective(wallMs: number): boolean {
+    return this.lagMs(wallMs) > this.objectiveMs + objectiveGraceMs;
   }
 }

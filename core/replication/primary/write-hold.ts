@@ -7,7 +7,7 @@
  * would: a deposed primary knows nothing of what its successor has acknowledged. And what it told has to be
  * committed in the same epoch, or others will stand in its place.
  */
-import { markHoldMs, markVouchMs } from '../../backup/mark.js';
+import { holdExpired, markHoldMaxMs, markHoldMs, markVouchMs } from '../../backup/mark.js';
 import type { MarkedPosition } from '../../backup/mark.js';
 import type { MarkReport, MarkRequest } from '../../backup/mark-message.js';
 import { holds } from '../../rules.js';
@@ -49,7 +49,8 @@ export class WriteHold {
     else this.letGo(controller, requestId);
   }
 
-  private hold(controller: string, requestId: number): void {
+  /** Pauses new writes until the controller releases them, for at most `holdMs`. */
+  hold(controller: string, requestId: number, holdMs = markHoldMs): void {
     const { context } = this;
     if (context.heldWrites !== null) {
       const refused = 'it holds its writes for another mark';
@@ -62,7 +63,7 @@ export class WriteHold {
       items.push({ replica, leader, position: { partition, epoch: leader.epoch, seq: log.lastSeq } });
     }
     context.heldWrites = [];
-    this.told = { controller, requestId, until: context.now + markHoldMs, items };
+    this.told = { controller, requestId, until: context.now + Math.min(holdMs, markHoldMaxMs), items };
     const positions = items.map(({ position }) => position);
     this.answer(this.told, { step: 'held', refused: '', positions });
   }
@@ -74,7 +75,7 @@ export class WriteHold {
     const isHeld = context.heldWrites !== null;
     this.release();
     if (isHeld || !holds('mark-needs-hold')) return this.vouch(told);
-    this.answer(told, { step: 'vouched', refused: 'it had to let its writes go', positions: [] });
+    this.answer(told, { step: 'vouched', refused: holdExpired, positions: [] });
   }
 
   private vouch(told: Told): void {

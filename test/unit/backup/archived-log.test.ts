@@ -6,6 +6,7 @@ import type { ControllerView } from '../../../core/control/status/controller-vie
 import { ArchivedLog } from '../../../operator/backup/archived-log.js';
 import type { LogWish } from '../../../operator/backup/archived-log.js';
 import type { Survey } from '../../../operator/backup/backups.js';
+import { finalRestorePointMs, writeFinalRestorePoint } from '../../../operator/backup/final-restore-point.js';
 import { LogMeasurements } from '../../../operator/metrics/log-measurements.js';
 import { ManualTimers } from '../../support/manual-timers.js';
 import { factsOf, ringAcross } from './archiving-workers.js';
@@ -23,18 +24,21 @@ class Story {
   readonly measured = new LogMeasurements();
   readonly orders: LogOrder['type'][] = [];
   readonly stored: Partial<BackupSummary>[] = [];
+  readonly facts = factsOf(record, ids);
+  run = '';
   begun = 0;
   readonly log: ArchivedLog;
 
   constructor() {
-    const { timers, logs, measured, workers } = this;
-    const facts = factsOf(record, ids);
-    for (const { replicas } of facts.workers.all())
-      for (const replica of replicas.values()) replica.lastSeq = 1e9;
+    const { timers, logs, measured, workers, facts } = this;
+    for (const worker of facts.workers.all()) {
+      worker.runId += '.rpo';
+      for (const replica of worker.replicas.values()) replica.lastSeq = 1e9;
+    }
     const seen = { ...facts, view: {}, life: 'life', branch: 0, halted: '' } as unknown as ControllerView;
     const backups = {
       current: null,
-      logMs: null,
+      configure: () => undefined,
       begin: () => {
         this.begun += 1;
         return { id: 'one' };
@@ -48,10 +52,28 @@ class Story {
       takeMark: (done) => done(logs.takeMark(timers.wall())),
       send: (worker, order) => {
         this.orders.push(order.type);
+        this.run = order.run;
         workers.get(worker)?.take(order);
       },
       note: () => undefined,
     });
+  }
+
+  /** Archives the log until it has a base backup. */
+  withBase(): this {
+    this.log.want(wish);
+    this.goOn(10);
+    this.completeBackup('first');
+    return this;
+  }
+
+  completeBackup(id: string): void {
+    this.stored.push({ id, outcome: 'good', markMs: this.timers.wall() });
+    this.goOn(70);
+  }
+
+  get lagMs(): number {
+    return this.measured.lagMs(this.timers.wall());
   }
 
   goOn(seconds: number): void {
@@ -85,8 +107,7 @@ it('has a backup made where there is none that it leads on from, and then no mor
 it('tells how much would be lost, also while nothing can be stored', () => {
   const story = new Story();
   expect(story.measured.lagMs(story.timers.wall())).toBe(0);
-  story.log.want(wish);
-  story.goOn(100);
+  story.withBase();
   expect(story.measured.lagMs(story.timers.wall())).toBeLessThan(61_000);
   story.logs.markRefused = 'partition 1 has no primary';
   story.goOn(400);
@@ -118,7 +139,10 @@ it('is whole again by itself after a day without its target', () => {
     write();
     story.goOn(60);
   }
-  expect(story.measured.lagMs(story.timers.wall())).toBeLessThan(65_000);
+  // The marks after the gap are not restorable until the new base backup completes.
+  expect(story.lagMs).toBeGreaterThan(23 * 3_600_000);
+  story.completeBackup('second');
+  expect(story.lagMs).toBeLessThan(65_000);
   expect(story.logs.fault()).toBe('');
   // The gap is told of, and another backup was made for what comes after it.
   expect(story.measured.gaps).toBeGreaterThan(0);
@@ -136,4 +160,115 @@ it('leaves what workers have to the next controller, and ends it when nobody wan
   story.goOn(1);
   expect(story.orders.at(-1)).toBe('end');
   expect(story.measured.lagMs(story.timers.wall())).toBe(0);
+});
+
+it('keeps the latest restore point younger than the interval', () => {
+  const story = new Story().withBase();
+  const ages = Array.from({ length: 2_000 }, (_, step) => {
+    if (step % 20 === 0) story.logs.write((step / 20) % 4, 1);
+    story.goOn(0.25);
+    return story.lagMs;
+  });
+  expect(Math.max(...ages)).toBeLessThan(wish.everyMs);
+});
+
+it('does not count marks without a base backup as restore points', () => {
+  const story = new Story();
+  story.log.want(wish);
+  story.goOn(300);
+  expect(story.logs.marks.length).toBeGreaterThan(3);
+  expect(story.measured.missesObjective(story.timers.wall())).toBe(true);
+});
+
+it('reports a recovery window no longer than the log is retained', () => {
+  const story = new Story();
+  story.log.want({ ...wish, keepMs: 600_000 });
+  story.goOn(10);
+  story.completeBackup('first');
+  story.goOn(3_700);
+  expect(story.measured.fromMs).toBeGreaterThan(startMs + 2_900_000);
+});
+
+it('starts a new log range and takes a base backup when the target is emptied', () => {
+  const story = new Story().withBase();
+  const next = story.logs.marks.splice(0).length + 1;
+  story.stored.length = 0;
+  story.goOn(60);
+  expect(story.logs.marks[0]).toMatchObject({ number: next, first: next });
+  expect(story.measured).toMatchObject({ restorable: null, latestPointMs: 0, gaps: 1 });
+  expect(story.begun).toBe(2);
+  story.completeBackup('second');
+  expect(story.lagMs).toBeLessThan(wish.everyMs);
+});
+
+it.each(['missing', 'recipients'] as const)('takes one new base backup for the problem "%s"', (problem) => {
+  const story = new Story().withBase();
+  story.goOn(1_800);
+  if (problem === 'missing') story.stored.length = 0;
+  const report = () => story.log.reported('a', { type: 'unusableBase', run: story.run, id: 'first', problem });
+  report();
+  story.goOn(1);
+  expect(story.begun).toBe(2);
+  expect(story.measured.restorable === null).toBe(problem === 'missing');
+  story.completeBackup('second');
+  report();
+  story.goOn(7_200);
+  expect(story.begun).toBe(2);
+});
+
+it('takes backups at growing intervals while a partition has no primary, and one more afterwards', () => {
+  const story = new Story().withBase();
+  story.logs.markRefused = 'partition 1 has no primary';
+  const { length } = story.logs.marks;
+  story.goOn(400);
+  expect(story.begun).toBe(2);
+  story.goOn(3_600);
+  expect(story.begun).toBe(4);
+  expect(story.logs.marks).toHaveLength(length);
+  story.logs.markRefused = '';
+  story.goOn(10);
+  expect(story.begun).toBe(5);
+});
+
+it('moves a partition away from a replica that has fallen out of sync', () => {
+  const story = new Story().withBase();
+  // The worker stays connected, but makes no progress.
+  story.workers.delete('d');
+  for (const { replicas } of story.facts.workers.all())
+    for (const { followers } of replicas.values())
+      for (const follower of followers) follower.caughtUp = follower.id !== 'd';
+  const primaryOfD = 3;
+  for (let partition = 0; partition < 4; partition += 1) if (partition !== primaryOfD) story.logs.write(partition, 5);
+  story.goOn(120);
+  expect(story.logs.marks.at(-1)?.partitions.map(([, seq]) => seq)).toEqual([15, 15, 15, 10]);
+  expect(story.logs.fault()).toBe('');
+});
+
+it.each([false, true])('writes a final restore point (all workers leaving: %s)', (leaving) => {
+  const story = new Story().withBase();
+  for (const worker of story.facts.workers.all()) worker.leaving = leaving;
+  story.goOn(0.5);
+  story.logs.write(2, 5);
+  expect(story.log.finish()).toBe('pending');
+  story.goOn(5);
+  expect(story.log.finish()).toBe('written');
+  expect(story.logs.marks.at(-1)?.partitions[2]?.[1]).toBe(15);
+});
+
+it('writes a restore point when a worker starts to shut down', () => {
+  const story = new Story().withBase();
+  const { length } = story.logs.marks;
+  Object.assign(story.facts.workers.get('b') ?? {}, { leaving: true });
+  story.goOn(10);
+  expect(story.logs.marks).toHaveLength(length + 1);
+});
+
+it('stops waiting for a final restore point that cannot be written', async () => {
+  const story = new Story().withBase();
+  story.logs.markRefused = 'partition 1 has no primary';
+  const notes: string[] = [];
+  const finished = writeFinalRestorePoint(story.log, story.timers, (message) => notes.push(message));
+  story.goOn(finalRestorePointMs / 1_000);
+  await finished;
+  expect(notes).toEqual([expect.stringContaining('not written')]);
 });

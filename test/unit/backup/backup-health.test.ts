@@ -4,13 +4,14 @@ import type { BackupSummary } from '../../../core/backup/backup-message.js';
 import type { BackupProgress } from '../../../core/backup/backup-run.js';
 import { backupHealth } from '../../../operator/backup/backup-health.js';
 import { BackupMeasurements } from '../../../operator/metrics/backup-measurements.js';
+import { LogMeasurements } from '../../../operator/metrics/log-measurements.js';
 
 const dayMs = 86_400_000;
 const startMs = Date.UTC(2026, 0, 1);
-const noLog = { restorable: null };
+const noLog = new LogMeasurements();
 
 function ended(phase: BackupProgress['phase'], markMs: number, reason = ''): BackupProgress {
-  return { phase, reason, markMs, bytes: 7 } as BackupProgress;
+  return { phase, reason, markMs, endedAtMs: markMs, bytes: 7 } as BackupProgress;
 }
 
 it('follows what happens to a store that is backed up every day', () => {
@@ -38,7 +39,9 @@ it('follows what happens to a store that is backed up every day', () => {
     state: 'failed',
     text: 'The last backup has failed: AccessDenied. The newest good backup is of 2026-01-02T00:00:00Z',
   });
-  measured.over(ended('Partial', 0));
+  measured.over(ended('Partial', 0, 'partition 1 has no primary'));
+  expect(at(2)).toMatchObject({ state: 'failed', text: expect.stringContaining('partial') as unknown });
+  measured.over(ended('Good', startMs + dayMs));
   expect(at(2).state).toBe('good');
   expect(at(2.2).state).toBe('late');
 });
@@ -48,9 +51,38 @@ it('knows after a start what the target holds, and what can be restored', () => 
   measured.hasTarget = true;
   const summary = { outcome: 'good', markMs: startMs, bytes: 9 } as BackupSummary;
   measured.found([summary, { ...summary, outcome: 'partial', markMs: startMs + dayMs }]);
-  const log = { restorable: { fromMs: startMs - dayMs, toMs: startMs } };
+  const log = Object.assign(new LogMeasurements(), { fromMs: startMs - dayMs, markedMs: startMs });
   expect(backupHealth({ backups: measured, log }, startMs + dayMs)).toMatchObject({
     state: 'good',
     text: 'The newest good backup is of 2026-01-01T00:00:00Z; any time from 2025-12-31T00:00:00Z on is restorable',
+  });
+});
+
+it('reports what the target contains now, unless the listing predates the last backup', () => {
+  const backups = new BackupMeasurements();
+  backups.hasTarget = true;
+  const health = () => backupHealth({ backups, log: noLog }, startMs);
+  backups.over(ended('Good', startMs));
+  backups.found([], startMs - 1);
+  expect(health().state).toBe('good');
+  backups.lookFailure = 'AccessDenied';
+  expect(health().state).toBe('failed');
+  backups.found([], startMs + 1);
+  expect(health()).toMatchObject({ state: 'failed', lastGoodMs: 0, text: expect.stringContaining('disappeared') as unknown });
+  backups.over(ended('Good', startMs + 2));
+  expect(health().state).toBe('good');
+  backups.useTarget('another');
+  expect(health()).toMatchObject({ state: 'unknown', lastGoodMs: 0 });
+});
+
+it('is late when the latest restore point exceeds the objective', () => {
+  const backups = new BackupMeasurements();
+  backups.over(ended('Good', startMs));
+  const log = Object.assign(new LogMeasurements(), { latestPointMs: startMs, problem: 'AccessDenied.' });
+  log.wanted(startMs, 60_000);
+  expect(backupHealth({ backups, log }, startMs + 60_000).state).toBe('good');
+  expect(backupHealth({ backups, log }, startMs + 106_000)).toMatchObject({
+    state: 'late',
+    text: 'The latest restore point (2026-01-01T00:00:00Z) is older than the recovery point objective of 60 s: AccessDenied',
   });
 });

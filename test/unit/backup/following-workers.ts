@@ -127,6 +127,10 @@ export class FollowingWorker {
         return this.seal();
       case 'mark':
         return [this.write(order)];
+      case 'checkedMark':
+        if (order.continues && this.logs.marks.at(-1)?.number !== order.number - 1)
+          return [{ type: 'broken', run: order.run, number: order.number }];
+        return [this.write(order)];
       case 'look':
         return [this.look(order.run)];
       case 'gather':
@@ -167,7 +171,7 @@ export class FollowingWorker {
     return [...this.stored.map((report) => ({ ...report, run })), { type: 'gathered', run }];
   }
 
-  private write({ run, number, content }: LogOrderOf<'mark'>): LogReport {
+  private write({ run, number, content }: LogOrderOf<'mark' | 'checkedMark'>): LogReport {
     this.logs.marks.push(parseLogMark(Buffer.from(content).toString()));
     return { type: 'marked', run, number, reason: '' };
   }

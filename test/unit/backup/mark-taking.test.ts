@@ -1,8 +1,9 @@
 import { describe, expect, it } from '@jest/globals';
-import { markVouchMs } from '../../../core/backup/mark.js';
+import { holdExpired, markHoldMaxMs, markHoldMs } from '../../../core/backup/mark.js';
 import type { MarkedPosition } from '../../../core/backup/mark.js';
 import { MarkTaking } from '../../../core/backup/mark-taking.js';
 import type { MarkRequest } from '../../../core/backup/mark-message.js';
+import type { ControlRequest } from '../../../core/protocol/control-message.js';
 import type { RingRecord } from '../../../core/ring/ring-record.js';
 
 /** Two partitions, one led by each of two workers. */
@@ -85,7 +86,7 @@ describe('a mark', () => {
     const scene = new Scene();
     scene.answer('a', 'held', ofA);
     scene.steps();
-    scene.marks.tick(markVouchMs);
+    scene.marks.tick(markHoldMaxMs);
     expect(scene.steps()).toEqual(['a letGo', 'b letGo']);
   });
 
@@ -96,5 +97,47 @@ describe('a mark', () => {
     let outcome = scene.marks.tick(0);
     for (let now = 0; outcome === 'waiting' && now < 120_000; now += 100) outcome = scene.marks.tick(now);
     expect(outcome).toEqual({ refused: 'a is away, or runs an earlier release' });
+  });
+});
+
+/** Takes a mark over links with this round-trip time. Returns the outcome and the pause limit of each attempt. */
+function takeOverSlowLinks(roundTripMs: number, runId = 'run.backup.rpo', silent = '') {
+  const inFlight: { at: number; to: string; request: ControlRequest }[] = [];
+  const pauses = new Map<number, { from: number; limitMs: number }>();
+  let now = 0;
+  const marks = new MarkTaking({
+    record: ringOfTwo,
+    runIdOf: () => runId,
+    send: (to, request) => inFlight.push({ at: now + roundTripMs, to, request }),
+  });
+  marks.begin(now);
+  for (; marks.tick(now) === 'waiting'; now += 10) {
+    for (const { to, request } of inFlight.splice(0, inFlight.filter(({ at }) => at <= now).length)) {
+      if (to === silent || (request.type !== 'mark' && request.type !== 'longHold')) continue;
+      const { requestId } = request;
+      const isHold = request.type === 'longHold' || request.step === 'hold';
+      if (isHold) pauses.set(requestId, { from: now, limitMs: 'holdMs' in request ? request.holdMs : markHoldMs });
+      const { from = 0, limitMs = 0 } = pauses.get(requestId) ?? {};
+      const refused = now - from > limitMs ? holdExpired : '';
+      const positions = to === 'a' ? ofA : ofB;
+      marks.answered(to, { requestId, step: isHold ? 'held' : 'vouched', refused, positions }, now);
+    }
+  }
+  return { outcome: marks.tick(now), limits: [...pauses.values()].map(({ limitMs }) => limitMs) };
+}
+
+describe('the write pause', () => {
+  it.each([60, 300, 1_500])('grows to fit a round trip of %i ms', (roundTripMs) => {
+    const { outcome, limits } = takeOverSlowLinks(roundTripMs);
+    expect(outcome).toMatchObject({ positions: [...ofA, ...ofB] });
+    expect(limits).toHaveLength(2);
+  });
+
+  it('stays short while a worker does not respond', () => {
+    expect(new Set(takeOverSlowLinks(10, 'run.backup.rpo', 'b').limits)).toEqual(new Set([markHoldMs]));
+  });
+
+  it('stays short for workers that predate longer pauses', () => {
+    expect(new Set(takeOverSlowLinks(300, 'run.backup').limits)).toEqual(new Set([markHoldMs]));
   });
 });

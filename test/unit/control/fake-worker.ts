@@ -125,6 +125,7 @@ export class FakeWorker {
       case 'remove':
       case 'access':
       case 'mark':
+      case 'longHold':
       case 'restore':
       case 'backup':
       case 'log':

@@ -1,5 +1,5 @@
 import { afterEach, describe, expect, it } from '@jest/globals';
-import { markHoldMs, markVouchMs } from '../../../core/backup/mark.js';
+import { markHoldMaxMs, markHoldMs, markVouchMs } from '../../../core/backup/mark.js';
 import { defaultLimits } from '../../../core/limits.js';
 import { breakRule, mendRules } from '../../../core/rules.js';
 import { ScriptedWorker } from './harness.js';
@@ -53,6 +53,19 @@ describe('a primary that is asked for a mark', () => {
     expect(a.replica.log.lastSeq).toBe(2);
     ask(a, 'letGo');
     a.settle();
+    expect(a.marks.at(-1)).toMatchObject({ step: 'vouched', refused: 'it had to let its writes go' });
+  });
+
+  it('pauses writes for longer on request, up to a maximum', () => {
+    const a = new ScriptedWorker();
+    a.serve(2);
+    a.worker.controllerRequest('controller', { type: 'longHold', requestId: 1, holdMs: 60_000 });
+    a.write('meanwhile');
+    a.pass(markHoldMaxMs / 2);
+    expect(a.replica.log.lastSeq).toBe(0);
+    a.from('b', a.ackMessage(2, 0));
+    a.pass(markHoldMaxMs / 2 + defaultLimits.tickMs);
+    ask(a, 'letGo');
     expect(a.marks.at(-1)).toMatchObject({ step: 'vouched', refused: 'it had to let its writes go' });
   });
 

@@ -144,12 +144,21 @@ export const durabilityCases: Record<string, AlertCases> = {
   },
   KvorumBackupLogBehind: {
     fires: {
-      series: { [of('kvorum_backup_log_lag_seconds')]: '30 60+60x20' },
-      at: '9m',
-      summary: 'The archived log of shop/kv is behind',
-      description: 'It leads up to 9m 0s ago: what was written since would be lost with all disks.',
+      series: {
+        [of('kvorum_backup_log_lag_seconds')]: '30 60+60x20',
+        [of('kvorum_backup_recovery_point_objective_seconds')]: '60+0x21',
+      },
+      at: '4m',
+      summary: 'shop/kv misses its recovery point objective',
+      description: 'The latest restore point is 4m 0s old. Later writes would be lost if all disks failed.',
     },
-    silent: { series: { [of('kvorum_backup_log_lag_seconds')]: '60 360 60+0x100' }, at: '20m' },
+    silent: {
+      series: {
+        [of('kvorum_backup_log_lag_seconds')]: '0+60x30',
+        [of('kvorum_backup_recovery_point_objective_seconds')]: '3600+0x30',
+      },
+      at: '20m',
+    },
   },
   KvorumBackupFailed: {
     fires: {

@@ -1,0 +1,26 @@
+/** Writes a final restore point when a controller shuts down in order. */
+import type { Timers } from '../ports.js';
+import type { ArchivedLog } from './archived-log.js';
+
+/** The longest time that a shutdown waits for the final restore point, in milliseconds. */
+export const finalRestorePointMs = 8_000;
+const pollMs = 50;
+
+/**
+ * Resolves when the restore point is written, cannot be written, or has timed out. The controller must keep
+ * running until then.
+ *
+ * @param note - Receives the outcome, unless the log is not archived.
+ */
+export async function writeFinalRestorePoint(
+  log: Pick<ArchivedLog, 'finish' | 'isIdle'>,
+  timers: Timers,
+  note: (message: string) => void,
+): Promise<void> {
+  if (log.isIdle) return;
+  const deadline = timers.now() + finalRestorePointMs;
+  while (log.finish() === 'pending' && timers.now() < deadline)
+    await new Promise<void>((resolve) => timers.after(pollMs, resolve));
+  const isWritten = log.finish() === 'written';
+  note(isWritten ? 'final restore point written' : 'final restore point not written; the backup lacks the latest writes');
+}

@@ -1,0 +1,62 @@
+/** Which requests the controller sends for a survey, and which backups affect the reported health. */
+import { expect, it } from '@jest/globals';
+import { backupOrderCodec } from '../../../core/backup/backup-message.js';
+import type { BackupOrder } from '../../../core/backup/backup-message.js';
+import { parseKeep } from '../../../core/backup/retention.js';
+import type { ControllerView } from '../../../core/control/status/controller-view.js';
+import { decode, encode } from '../../../core/protocol/wire.js';
+import { Backups } from '../../../operator/backup/backups.js';
+import { BackupMeasurements } from '../../../operator/metrics/backup-measurements.js';
+import { ManualTimers } from '../../support/manual-timers.js';
+import { factsOf, ringAcross } from './archiving-workers.js';
+
+const ids = ['a', 'b', 'c'];
+const target = { folder: '/backups' };
+
+function start(keepMs: number) {
+  const clock = new ManualTimers(Date.UTC(2026, 0, 1));
+  const facts = factsOf(ringAcross(ids, 3), ids);
+  const measured = new BackupMeasurements();
+  const sent: (BackupOrder & { worker: string })[] = [];
+  const backups = new Backups({
+    ...{ clusterId: 'c', home: '', release: '0', clock, measured },
+    view: () => ({ ...facts, view: {}, life: 'life', halted: '' }) as unknown as ControllerView,
+    takeMark: () => undefined,
+    send: (worker, order) => sent.push({ worker, ...decode(backupOrderCodec, encode(backupOrderCodec, order)) }),
+    note: () => undefined,
+  });
+  backups.configure({ target, keepMs });
+  return { backups, clock, facts, measured, sent };
+}
+
+it('lets only upgraded workers delete', () => {
+  const { backups, facts, sent } = start(1_000);
+  const keep = { ...parseKeep('last=1'), groups: [{ ids: ['2026-01-01T00-00-00Z'], keep: null }] };
+  backups.survey(target, keep, () => undefined);
+  Object.assign(facts.workers.get('c') ?? {}, { runId: 'x.backup.rpo' });
+  backups.survey(target, keep, () => undefined);
+  expect(sent).toMatchObject([
+    { worker: 'a', type: 'survey', keep: null, logMs: null },
+    { worker: 'c', type: 'prune', keep, logMs: 1_000 },
+  ]);
+});
+
+it.each([
+  ['/elsewhere', false],
+  ['/backups/', true],
+])('a backup to %s affects the health of the configured target: %s', (folder, affects) => {
+  const { backups, measured } = start(1_000);
+  backups.begin({ target: { folder }, withinMs: 1_000, keepUntilMs: 0 });
+  backups.stop();
+  expect(measured.ended.failed).toBe(1);
+  expect(measured.failure !== '').toBe(affects);
+});
+
+it('surveys the target periodically if the log is not archived', () => {
+  const { backups, clock, sent } = start(0);
+  backups.survey(target, null, () => undefined);
+  clock.advance(600_000);
+  backups.tick();
+  backups.tick();
+  expect(sent.filter(({ type }) => type === 'survey')).toHaveLength(2);
+});

@@ -1,0 +1,157 @@
+/**
+ * A simulated cluster that writes backups and log files to an in-memory target, and records everything that it
+ * ever wrote. Retention runs through the production code: `retentionPolicy` and `survey`.
+ */
+import { Readable } from 'node:stream';
+import type { LogMark } from '../../../core/backup/log-mark.js';
+import type { Manifest } from '../../../core/backup/manifest.js';
+import { backupIdOf, logMarkName } from '../../../core/backup/names.js';
+import type { Keep } from '../../../core/backup/retention.js';
+import { survey } from '../../../node/backup/survey.js';
+import { TargetFailure } from '../../../node/backup/target.js';
+import type { StoredFile, Target } from '../../../node/backup/target.js';
+import { retentionPolicy } from '../../../operator/kubernetes/backups/plan-backups.js';
+
+export class MemoryTarget implements Target {
+  readonly description = 'memory';
+  readonly files = new Map<string, { content: Uint8Array; changedAtMs: number }>();
+  readonly deleted: string[] = [];
+
+  constructor(public wallMs: number) {}
+
+  write(name: string, content: Uint8Array = new Uint8Array()): void {
+    this.files.set(name, { content, changedAtMs: this.wallMs });
+  }
+
+  put(name: string, content: Uint8Array): Promise<void> {
+    this.write(name, content);
+    return Promise.resolve();
+  }
+
+  get(name: string): Promise<Readable> {
+    const file = this.files.get(name);
+    if (file === undefined) return Promise.reject(new TargetFailure('missing', name));
+    return Promise.resolve(Readable.from([file.content]));
+  }
+
+  async *list(prefix: string): AsyncIterable<StoredFile> {
+    for (const [name, { content, changedAtMs }] of await Promise.resolve(this.files))
+      if (name.startsWith(prefix)) yield { name, bytes: content.length, changedAtMs };
+  }
+
+  delete(name: string): Promise<void> {
+    this.files.delete(name);
+    this.deleted.push(name);
+    return Promise.resolve();
+  }
+}
+
+export interface WrittenBackup {
+  id: string;
+  atMs: number;
+  seq: number;
+  isGood: boolean;
+  /** The name of a schedule; '' for a manual backup; null for an automatic one, which has no object. */
+  owner: string | null;
+  keepUntilMs: number;
+  files: string[];
+}
+
+export interface WrittenMark {
+  atMs: number;
+  seq: number;
+  /** The number of the first mark of its range, and the position after which the range is complete. */
+  first: number;
+  sinceSeq: number;
+  /** The mark itself and the segments that it lists. */
+  files: string[];
+}
+
+const minuteMs = 60_000;
+const digest = { bytes: 0, sha256: '0'.repeat(64), rows: 1, partitions: [0] };
+
+export class ModelCluster {
+  readonly backups: WrittenBackup[] = [];
+  readonly marks: WrittenMark[] = [];
+  /** The backups that still have a KvorumBackup object. */
+  private objects: WrittenBackup[] = [];
+  private seq = 0;
+  private range = { first: 1, sinceSeq: 0 };
+  private segments: string[] = [];
+  lastLogWriteMs = 0;
+
+  constructor(
+    readonly target: MemoryTarget,
+    readonly folder: string,
+  ) {}
+
+  writeSegment(): void {
+    this.seq += 1;
+    const name = `day/${this.seq}.sqlite.gz`;
+    this.target.write(`${this.folder}/log/${name}`);
+    this.segments.push(name);
+    this.lastLogWriteMs = this.target.wallMs;
+  }
+
+  loseLog(): void {
+    this.seq += 1;
+    this.range = { first: this.marks.length + 1, sinceSeq: this.seq };
+  }
+
+  writeMark(): WrittenMark {
+    const { target, folder, seq, range } = this;
+    const wallMs = (target.wallMs += minuteMs);
+    const number = this.marks.length + 1;
+    const segments = this.segments.splice(0);
+    const mark: LogMark = {
+      ...{ format: 1, release: '0', number, first: range.first, sinceMs: 0, fromEpoch: 1, branch: 0, wallMs },
+      ...{ dataFormat: 2, highestEpoch: 1, files: segments.map((name) => ({ name, ...digest })) },
+      partitions: [[1, seq, range.sinceSeq]],
+    };
+    const name = logMarkName(number, new Date(wallMs).toISOString(), 'a');
+    target.write(`${folder}/log/${name}`, Buffer.from(JSON.stringify(mark)));
+    const files = [name, ...segments].map((file) => `${folder}/log/${file}`);
+    const written = { atMs: wallMs, seq, ...range, files };
+    this.marks.push(written);
+    this.lastLogWriteMs = wallMs;
+    return written;
+  }
+
+  backUp(owner: string | null, isGood: boolean, keepUntilMs = 0): void {
+    const { target } = this;
+    const begunAtMs = (target.wallMs += minuteMs);
+    const atMs = (target.wallMs += minuteMs);
+    const seq = (this.seq += 1);
+    const id = backupIdOf(new Date(begunAtMs).toISOString());
+    const manifest: Manifest = {
+      ...{ format: 1, release: '0', clusterId: 'c', life: 'l', id, reason: '', begunAtMs, endedAtMs: atMs },
+      ...{ keepUntilMs, dataFormat: 2, partitionCount: 1, highestEpoch: 1 },
+      outcome: isGood ? 'good' : 'partial',
+      mark: isGood ? { wallMs: atMs } : null,
+      partitions: [{ partition: 0, epoch: 1, seq }],
+      files: [{ name: 'rows', kind: 'partition', seq, ...digest }],
+    };
+    const [rows, manifestFile] = [`${this.folder}/backups/${id}/rows`, `${this.folder}/backups/${id}/manifest.json`];
+    target.write(rows);
+    target.write(manifestFile, Buffer.from(JSON.stringify(manifest)));
+    const backup = { id, atMs, seq, isGood, owner, keepUntilMs, files: [rows, manifestFile] };
+    this.backups.push(backup);
+    if (owner !== null) this.objects.push(backup);
+  }
+
+  async applyRetention(schedules: readonly { name: string; keep: Keep | null }[], logMs: number): Promise<void> {
+    const { target, folder } = this;
+    const { wallMs } = target;
+    const objects = this.objects.map(({ id, owner, keepUntilMs }) => {
+      return { schedule: owner ?? '', keepUntilMs, status: { id } };
+    });
+    const keep = retentionPolicy(schedules, objects, wallMs);
+    const { reason, expired } = await survey(target, { run: 'r', folder, wallMs, busy: '', keep, logMs });
+    if (reason !== '') throw new Error(reason);
+    this.objects = this.objects.filter(({ id, owner }) => owner === '' || !expired.includes(id));
+  }
+
+  has({ files }: { files: readonly string[] }): boolean {
+    return files.every((name) => this.target.files.has(name));
+  }
+}
