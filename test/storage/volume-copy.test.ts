@@ -47,7 +47,7 @@ it('a backup in a volume is copied into a folder, file by file', async () => {
     restored.close();
     await reader.close();
   } finally {
-    volume.kill();
+    volume.kill('SIGKILL');
     logged.close();
   }
 });
