@@ -163,13 +163,13 @@ groups:
           runbook_url: docs/runbooks/KvorumBackupLate.md
       - alert: KvorumBackupLogBehind
         expr: |-
-          max by (namespace, cluster) (kvorum_backup_log_lag_seconds{cluster!=""}) > 300
+          max by (namespace, cluster) (kvorum_backup_log_lag_seconds{cluster!=""}) > max by (namespace, cluster) (kvorum_backup_recovery_point_objective_seconds{cluster!=""}) + 15
         for: 1m
         labels:
           severity: warning
         annotations:
-          summary: The archived log of {{ $labels.namespace }}/{{ $labels.cluster }} is behind
-          description: "It leads up to {{ $value | humanizeDuration }} ago: what was written since would be lost with all disks."
+          summary: "{{ $labels.namespace }}/{{ $labels.cluster }} misses its recovery point objective"
+          description: The latest restore point is {{ $value | humanizeDuration }} old. Later writes would be lost if all disks failed.
           runbook_url: docs/runbooks/KvorumBackupLogBehind.md
       - alert: KvorumBackupFailed
         expr: |-

@@ -1,6 +1,7 @@
 /** The archived log of a controller: it needs a backup to lead on from, and says how far behind it is. */
 import { expect, it } from '@jest/globals';
 import type { BackupSummary } from '../../../core/backup/backup-message.js';
+import type { BackupProgress } from '../../../core/backup/backup-run.js';
 import type { LogOrder } from '../../../core/backup/log-message.js';
 import type { ControllerView } from '../../../core/control/status/controller-view.js';
 import { ArchivedLog } from '../../../operator/backup/archived-log.js';
@@ -26,6 +27,7 @@ class Story {
   readonly stored: Partial<BackupSummary>[] = [];
   readonly facts = factsOf(record, ids);
   run = '';
+  running: BackupProgress | null = null;
   begun = 0;
   readonly log: ArchivedLog;
 
@@ -36,8 +38,11 @@ class Story {
       for (const replica of worker.replicas.values()) replica.lastSeq = 1e9;
     }
     const seen = { ...facts, view: {}, life: 'life', branch: 0, halted: '' } as unknown as ControllerView;
+    const running = () => this.running;
     const backups = {
-      current: null,
+      get current() {
+        return running();
+      },
       configure: () => undefined,
       begin: () => {
         this.begun += 1;
@@ -68,6 +73,9 @@ class Story {
   }
 
   completeBackup(id: string): void {
+    this.running = { id } as BackupProgress;
+    this.goOn(1);
+    this.running = null;
     this.stored.push({ id, outcome: 'good', markMs: this.timers.wall() });
     this.goOn(70);
   }
