@@ -63,7 +63,7 @@ export class LocalCluster {
       const chosen = this.processes.filter(({ plan }) => plan.role === role);
       return Promise.all(chosen.map((managed) => managed.stop(stopTimeoutMs, all)));
     };
-    // The controller's final restore point includes every acknowledged write only if clients are stopped first.
+    // Stop clients first, so that the controller's final restore point includes every acknowledged write.
     const workers = this.processes.filter(({ plan }) => plan.role === 'worker');
     await Promise.all(workers.map((worker) => worker.closeApi(closeApiTimeoutMs)));
     await stop('controller', false);

@@ -87,10 +87,10 @@ export class LogArchive {
   reason = '';
   /** The ID of the newest base backup, which is checked with every mark; '' if none is known. */
   baseId = '';
-  /** Since when no consistent cut could be taken, by the monotonic clock; null if the last attempt succeeded. */
+  /** Monotonic time since which every consistent cut has failed; null if the last one succeeded. */
   refusedSince: number | null = null;
   private startedAt = 0;
-  /** Counts calls of `requestMark`: all, those before the mark in progress, and those before the last mark. */
+  /** Calls of `requestMark`: in total, before the mark in progress, and before the last written mark. */
   private readonly requests = { made: 0, started: 0, served: 0 };
   private breakCount = 0;
 
@@ -259,7 +259,10 @@ export class LogArchive {
     if (now < step.askAt) return;
     const staying = workers.all().filter((facts) => canTakePart(facts));
     // When the whole cluster shuts down, a worker that is leaving has to write the final mark.
-    const able = staying.length > 0 ? staying : workers.all().filter((facts) => canTakePart({ ...facts, leaving: false }));
+    const able =
+      staying.length > 0
+        ? staying
+        : workers.all().filter((facts) => canTakePart({ ...facts, leaving: false }));
     const writer = able.find(({ id }) => this.involved.has(id)) ?? able[0];
     if (writer === undefined) return;
     const worker = writer.id;
@@ -292,7 +295,9 @@ export class LogArchive {
         return;
       case 'lost':
         this.reason = report.reason;
-        return report.partitions.forEach((partition) => this.assignment.release(partition, worker, now + restMs));
+        return report.partitions.forEach((partition) =>
+          this.assignment.release(partition, worker, now + restMs),
+        );
       case 'marked':
         return this.marked(report, now);
       case 'broken':

@@ -74,6 +74,7 @@ export class LogAssignment {
   releaseIfLagging(partition: number, now: number, facts: SourceFacts): void {
     const worker = this.workerOf(partition);
     const inSync = candidatesFor(facts, partition, false).flat();
-    if (worker !== null && inSync.length > 0 && !inSync.includes(worker)) this.release(partition, worker, now);
+    if (worker !== null && inSync.length > 0 && !inSync.includes(worker))
+      this.release(partition, worker, now);
   }
 }

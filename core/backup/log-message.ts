@@ -3,7 +3,18 @@
  * controller ends, a worker goes on for a while: the next controller gathers what it has.
  */
 import { identifier, messageBytesMax, partition } from '../protocol/message-fields.js';
-import { ascii, boolean, bytes, list, optional, position, struct, tagged, time, word } from '../protocol/wire.js';
+import {
+  ascii,
+  boolean,
+  bytes,
+  list,
+  optional,
+  position,
+  struct,
+  tagged,
+  time,
+  word,
+} from '../protocol/wire.js';
 import type { Decoded } from '../protocol/wire.js';
 
 const partitionsMax = 65_536;
@@ -97,7 +108,7 @@ const looked = struct({
 const gathered = struct({ run: identifier });
 /** Sent instead of `marked`: the mark was not written because the previous mark no longer exists. */
 const broken = struct({ run: identifier, number: position });
-/** Sent before `marked`: the base backup no longer exists, or is encrypted to other recipients than the log. */
+/** Sent before `marked`: the base backup is missing, or is encrypted to other recipients than the log. */
 const unusableBase = struct({ run: identifier, id: ascii(64), problem: word(['missing', 'recipients']) });
 
 export const logReportCodec = tagged({

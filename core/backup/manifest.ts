@@ -47,7 +47,7 @@ export interface Manifest {
   /** How far each partition that is in it goes. */
   partitions: MarkedPosition[];
   files: BackupFile[];
-  /** The public keys to which the data files are encrypted. Absent if there are none, and in older backups. */
+  /** The public keys that encrypt the data files. Absent if there are none, and in older backups. */
   recipients?: readonly string[];
 }
 

@@ -137,7 +137,9 @@ function basesOfWindow(good: readonly KeptBackup[], logMs: number, archive: Arch
   const startMs = archive.endMs - logMs;
   const inWindow = archive.ranges.filter(({ toMs }) => toMs >= startMs);
   const candidates = [good, ...inWindow.map(({ baseIds }) => good.filter(({ id }) => baseIds.has(id)))];
-  return candidates.flatMap((bases) => bases.find((base) => instantOf(base) <= startMs) ?? bases.at(-1) ?? []);
+  return candidates.flatMap(
+    (bases) => bases.find((base) => instantOf(base) <= startMs) ?? bases.at(-1) ?? [],
+  );
 }
 
 /**
@@ -157,7 +159,11 @@ function futureBases(good: readonly KeptBackup[], logMs: number, { endMs }: Arch
  *
  * @param backups - The backups that are retained.
  */
-export function logNeededFromMs(backups: readonly KeptBackup[], logMs: number, archive: ArchivedRanges): number {
+export function logNeededFromMs(
+  backups: readonly KeptBackup[],
+  logMs: number,
+  archive: ArchivedRanges,
+): number {
   const good = backups.filter(isGood).sort((a, b) => b.begunAtMs - a.begunAtMs);
   const bases = holds('log-keeps-its-base') ? basesOfWindow(good, logMs, archive) : [];
   return Math.min(archive.endMs - logMs, ...bases.map(({ begunAtMs }) => begunAtMs));

@@ -49,5 +49,6 @@ export async function tidyLog(
   backups: readonly KeptBackup[],
   logMs: number,
 ): Promise<void> {
-  for (const name of planLogDeletion(log.files, logNeededFromMs(backups, logMs, log))) await target.delete(name);
+  for (const name of planLogDeletion(log.files, logNeededFromMs(backups, logMs, log)))
+    await target.delete(name);
 }

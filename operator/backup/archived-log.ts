@@ -138,8 +138,8 @@ export class ArchivedLog {
   }
 
   /**
-   * Requests a mark when a worker starts to shut down. While all workers shut down, nothing will archive their
-   * last writes later, so marks are written continuously.
+   * Requests a mark when a worker starts to shut down. While all workers shut down, marks are written
+   * continuously, because their last writes cannot be archived later.
    */
   private markBeforeExit(running: Running, { workers }: ControllerView): void {
     const connected = workers.all().filter((facts) => facts.connected);
@@ -162,7 +162,12 @@ export class ArchivedLog {
     if (!running.isFinal) running.archive.requestMark();
     running.isFinal = true;
     if (!running.archive.hasPendingRequest) return 'written';
-    return this.options.view().workers.all().some(({ connected }) => connected) ? 'pending' : 'impossible';
+    return this.options
+      .view()
+      .workers.all()
+      .some(({ connected }) => connected)
+      ? 'pending'
+      : 'impossible';
   }
 
   reported(worker: WorkerId, report: LogReport): void {

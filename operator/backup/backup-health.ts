@@ -22,7 +22,7 @@ function stateOf(measured: BackupMeasurements, log: Measured['log'], wallMs: num
   if (hasTarget && lookFailure !== '')
     return { state: 'failed', text: `Cannot list the backups in the target: ${lookFailure}` };
   if (hasTarget && !isKnown && lastGoodMs === 0)
-    return { state: 'unknown', text: 'Nobody has looked yet which backups there are' };
+    return { state: 'unknown', text: 'The backups in the target have not been listed yet' };
   if (lastGoodMs > 0 && log.missesObjective(wallMs)) {
     const latest = timeText(log.latestPointMs === 0 ? lastGoodMs : log.latestPointMs);
     const cause = log.problem === '' ? '' : `: ${log.problem.replace(/\.$/, '')}`;

@@ -144,7 +144,9 @@ export class Backups {
     const { clock, view, send } = this.options;
     const able = view()
       .workers.all()
-      .filter(({ connected, liveness, runId }) => connected && liveness === 'alive' && isAble(runId, 'backup'));
+      .filter(
+        ({ connected, liveness, runId }) => connected && liveness === 'alive' && isAble(runId, 'backup'),
+      );
     const pruner = able.find(({ runId }) => isAble(runId, 'rpo'));
     const worker = (pruner ?? able[0])?.id;
     const run = randomId();

@@ -1,6 +1,6 @@
 /**
- * Ensures that the log archive has a base backup, without which it restores nothing, and reports the resulting
- * recovery window. Also takes backups while no restore point can be created.
+ * Ensures that the log archive has a base backup, without which it restores nothing, and reports the
+ * resulting recovery window. Also takes backups while no restore point can be created.
  */
 import type { BackupSummary } from '../../core/backup/backup-message.js';
 import type { LogArchive } from '../../core/backup/log-archive.js';
@@ -119,7 +119,9 @@ export class BaseBackups {
   private surveyed(found: readonly BackupSummary[], keepMs: number): void {
     const { measured, clock } = this.options;
     const { sinceMs, markedMs } = this.archive;
-    const good = found.flatMap(({ id, outcome, markMs }) => (outcome === 'good' ? [{ id, atMs: markMs ?? 0 }] : []));
+    const good = found.flatMap(({ id, outcome, markMs }) =>
+      outcome === 'good' ? [{ id, atMs: markMs ?? 0 }] : [],
+    );
     good.sort((a, b) => a.atMs - b.atMs);
     const bases = good.filter(({ atMs }) => atMs >= sinceMs);
     const [oldest] = bases;

@@ -22,5 +22,9 @@ export async function writeFinalRestorePoint(
   while (log.finish() === 'pending' && timers.now() < deadline)
     await new Promise<void>((resolve) => timers.after(pollMs, resolve));
   const isWritten = log.finish() === 'written';
-  note(isWritten ? 'final restore point written' : 'final restore point not written; the backup lacks the latest writes');
+  note(
+    isWritten
+      ? 'final restore point written'
+      : 'final restore point not written; the backup lacks the latest writes',
+  );
 }

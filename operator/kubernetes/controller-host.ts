@@ -136,7 +136,8 @@ export class ControllerHost {
   async writeFinalRestorePoint(): Promise<void> {
     const { timers, note } = this.options;
     const log = this.running?.controller.log;
-    if (log !== undefined) await writeFinalRestorePoint(log, timers, (message) => note({ message, fields: {} }));
+    if (log !== undefined)
+      await writeFinalRestorePoint(log, timers, (message) => note({ message, fields: {} }));
   }
 
   facts(): ControllerFacts | null {

@@ -85,7 +85,10 @@ export const backupMetrics = {
     'Backups that have ended, by result. partial: it shows no one instant, or partitions are missing.',
     { result: ['good', 'partial', 'failed'] },
   ),
-  hasFailed: gauge('kvorum_backup_last_failed', '1 if the last backup to the configured target failed or is partial, or if its backups have disappeared.'),
+  hasFailed: gauge(
+    'kvorum_backup_last_failed',
+    '1 if the last backup to the configured target failed or is partial, or if its backups have disappeared.',
+  ),
   lastGood: gauge(
     'kvorum_backup_last_good_timestamp_seconds',
     'The instant that the newest good backup shows, as Unix time; 0 while none is known.',

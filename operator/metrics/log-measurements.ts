@@ -44,7 +44,7 @@ export class LogMeasurements {
 
   /**
    * Returns the age of the latest restore point, or 0 if the log is not archived. Without a known restore
-   * point, returns a lower bound: the time since the newest mark or the start of archiving, whichever is longer.
+   * point, returns a lower bound: the time since the newest mark or the start of archiving, if longer.
    */
   lagMs(wallMs: number): number {
     if (this.wantedSinceMs === 0) return 0;

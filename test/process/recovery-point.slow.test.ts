@@ -1,6 +1,6 @@
-/** The restore points of a real cluster after an orderly shutdown, the loss of its target and a key rotation. */
-import { mkdtemp, readdir, rename, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+/** Restore points of a real cluster after an orderly shutdown, target loss and key rotation. */
+import { mkdtemp, readdir, readFile, rename, rm } from 'node:fs/promises';
+import { getPriority, tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterAll, beforeAll, expect, it, jest } from '@jest/globals';
 import { FolderTarget } from '../../node/backup/folder-target.js';
@@ -73,6 +73,18 @@ async function hasBase(): Promise<void> {
   await eventually('a base backup', check, withinMs);
 }
 
+it('archives the log at the priority of the worker', async () => {
+  await hasBase();
+  const pid = (await cluster.status()).workers[0]?.pid ?? 0;
+  const children = (await readFile(`/proc/${pid}/task/${pid}/children`, 'utf8')).trim().split(' ');
+  const priorities: number[] = [];
+  for (const child of children) {
+    const command = await readFile(`/proc/${child}/cmdline`, 'utf8').catch(() => '');
+    if (command.includes('log-process')) priorities.push(getPriority(Number(child)));
+  }
+  expect(priorities).toEqual([getPriority(pid)]);
+});
+
 it('includes every acknowledged write in a final restore point on Ctrl-C', async () => {
   await hasBase();
   await cluster.interrupt();
@@ -122,7 +134,9 @@ it('needs only the new private key after the recipients change', async () => {
     await eventually('an encrypted backup', async () => {
       const names = await readdir(target, { recursive: true });
       const encrypted = names.filter((name) => name.includes('backups') && name.endsWith('.age'));
-      return encrypted.some((name) => names.includes(path.join(path.dirname(name), 'manifest.json'))) || undefined;
+      return (
+        encrypted.some((name) => names.includes(path.join(path.dirname(name), 'manifest.json'))) || undefined
+      );
     });
   }
 });

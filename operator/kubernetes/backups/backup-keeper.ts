@@ -48,7 +48,7 @@ export class BackupKeeper {
   private readonly rounds: ObjectRounds<'kvorumbackups' | 'kvorumbackupschedules'>;
   /** The target and the newest good backup at the last survey; '' if that survey failed. */
   private surveyed = '';
-  /** The controller whose survey is in progress. One that is replaced never responds. */
+  /** The controller whose survey is in progress. A replaced controller never responds. */
   private surveying: Backups | null = null;
   private retryAt = -Infinity;
   /** Whose end was told: the view of the objects lags behind. */

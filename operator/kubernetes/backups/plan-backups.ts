@@ -39,8 +39,8 @@ export function scheduledName({ name }: KvorumBackupSchedule, timeMs: number): s
  * Returns the combined retention policy of a cluster's schedules, or null if none of them has `keep`.
  *
  * Each schedule's `keep` applies to its own backups, even if the schedule is suspended or invalid. A backup
- * that no `keep` governs is retained while its object exists: a manual backup without `keepUntil`, and a backup
- * whose schedule has no `keep` or was deleted. Backups without an object fall under the union of all policies.
+ * that no `keep` governs is retained while its object exists: a manual backup without `keepUntil`, and a
+ * backup whose schedule has no `keep` or was deleted. Other backups fall under the union of all policies.
  */
 export function retentionPolicy(
   schedules: readonly Pick<KvorumBackupSchedule, 'name' | 'keep'>[],
@@ -67,7 +67,10 @@ export function mostFrequent(
 ): { everyMs: number; createdAtMs: number } | null {
   const active = schedules
     .filter(({ suspended, times, timeZone }) => !suspended && timesProblem(times, timeZone) === '')
-    .map(({ times, timeZone, createdAtMs }) => ({ everyMs: intervalMs(times, timeZone, wallMs), createdAtMs }));
+    .map(({ times, timeZone, createdAtMs }) => ({
+      everyMs: intervalMs(times, timeZone, wallMs),
+      createdAtMs,
+    }));
   return active.sort((a, b) => a.everyMs - b.everyMs)[0] ?? null;
 }
 

@@ -204,7 +204,11 @@ describe('KvorumBackupSchedule', () => {
 
   it('applies the retention of all schedules in one survey per backup', async () => {
     create('KvorumBackupSchedule', 'hourly', { schedule: '1 * * * *', keep: { hourly: 24 } });
-    create('KvorumBackupSchedule', 'monthly', { schedule: '0 3 1 * *', suspend: true, keep: { monthly: 12 } });
+    create('KvorumBackupSchedule', 'monthly', {
+      schedule: '0 3 1 * *',
+      suspend: true,
+      keep: { monthly: 12 },
+    });
     create('KvorumBackupSchedule', 'invalid', { schedule: 'never', keep: { weekly: 3 } });
     startKeeper();
     await reached(() => statusOf('hourly-202601010001')?.phase === 'Running', hourMs);

@@ -213,7 +213,8 @@ it.each(['missing', 'recipients'] as const)('takes one new base backup for the p
   const story = new Story().withBase();
   story.goOn(1_800);
   if (problem === 'missing') story.stored.length = 0;
-  const report = () => story.log.reported('a', { type: 'unusableBase', run: story.run, id: 'first', problem });
+  const report = () =>
+    story.log.reported('a', { type: 'unusableBase', run: story.run, id: 'first', problem });
   report();
   story.goOn(1);
   expect(story.begun).toBe(2);
@@ -246,7 +247,8 @@ it('moves a partition away from a replica that has fallen out of sync', () => {
     for (const { followers } of replicas.values())
       for (const follower of followers) follower.caughtUp = follower.id !== 'd';
   const primaryOfD = 3;
-  for (let partition = 0; partition < 4; partition += 1) if (partition !== primaryOfD) story.logs.write(partition, 5);
+  for (let partition = 0; partition < 4; partition += 1)
+    if (partition !== primaryOfD) story.logs.write(partition, 5);
   story.goOn(120);
   expect(story.logs.marks.at(-1)?.partitions.map(([, seq]) => seq)).toEqual([15, 15, 15, 10]);
   expect(story.logs.fault()).toBe('');

@@ -68,7 +68,11 @@ it('reports what the target contains now, unless the listing predates the last b
   backups.lookFailure = 'AccessDenied';
   expect(health().state).toBe('failed');
   backups.found([], startMs + 1);
-  expect(health()).toMatchObject({ state: 'failed', lastGoodMs: 0, text: expect.stringContaining('disappeared') as unknown });
+  expect(health()).toMatchObject({
+    state: 'failed',
+    lastGoodMs: 0,
+    text: expect.stringContaining('disappeared') as unknown,
+  });
   backups.over(ended('Good', startMs + 2));
   expect(health().state).toBe('good');
   backups.useTarget('another');

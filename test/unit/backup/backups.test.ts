@@ -22,7 +22,8 @@ function start(keepMs: number) {
     ...{ clusterId: 'c', home: '', release: '0', clock, measured },
     view: () => ({ ...facts, view: {}, life: 'life', halted: '' }) as unknown as ControllerView,
     takeMark: () => undefined,
-    send: (worker, order) => sent.push({ worker, ...decode(backupOrderCodec, encode(backupOrderCodec, order)) }),
+    send: (worker, order) =>
+      sent.push({ worker, ...decode(backupOrderCodec, encode(backupOrderCodec, order)) }),
     note: () => undefined,
   });
   backups.configure({ target, keepMs });

@@ -100,7 +100,7 @@ describe('a mark', () => {
   });
 });
 
-/** Takes a mark over links with this round-trip time. Returns the outcome and the pause limit of each attempt. */
+/** Takes a mark over slow links. Returns the outcome and the pause limit of each attempt. */
 function takeOverSlowLinks(roundTripMs: number, runId = 'run.backup.rpo', silent = '') {
   const inFlight: { at: number; to: string; request: ControlRequest }[] = [];
   const pauses = new Map<number, { from: number; limitMs: number }>();
@@ -116,7 +116,8 @@ function takeOverSlowLinks(roundTripMs: number, runId = 'run.backup.rpo', silent
       if (to === silent || (request.type !== 'mark' && request.type !== 'longHold')) continue;
       const { requestId } = request;
       const isHold = request.type === 'longHold' || request.step === 'hold';
-      if (isHold) pauses.set(requestId, { from: now, limitMs: 'holdMs' in request ? request.holdMs : markHoldMs });
+      if (isHold)
+        pauses.set(requestId, { from: now, limitMs: 'holdMs' in request ? request.holdMs : markHoldMs });
       const { from = 0, limitMs = 0 } = pauses.get(requestId) ?? {};
       const refused = now - from > limitMs ? holdExpired : '';
       const positions = to === 'a' ? ofA : ofB;

@@ -1,6 +1,6 @@
 /**
- * A simulated cluster that writes backups and log files to an in-memory target, and records everything that it
- * ever wrote. Retention runs through the production code: `retentionPolicy` and `survey`.
+ * A simulated cluster that writes backups and log files to an in-memory target, and records everything
+ * that it wrote. Retention runs through the production code: `retentionPolicy` and `survey`.
  */
 import { Readable } from 'node:stream';
 import type { LogMark } from '../../../core/backup/log-mark.js';
@@ -131,7 +131,10 @@ export class ModelCluster {
       partitions: [{ partition: 0, epoch: 1, seq }],
       files: [{ name: 'rows', kind: 'partition', seq, ...digest }],
     };
-    const [rows, manifestFile] = [`${this.folder}/backups/${id}/rows`, `${this.folder}/backups/${id}/manifest.json`];
+    const [rows, manifestFile] = [
+      `${this.folder}/backups/${id}/rows`,
+      `${this.folder}/backups/${id}/manifest.json`,
+    ];
     target.write(rows);
     target.write(manifestFile, Buffer.from(JSON.stringify(manifest)));
     const backup = { id, atMs, seq, isGood, owner, keepUntilMs, files: [rows, manifestFile] };
@@ -139,7 +142,10 @@ export class ModelCluster {
     if (owner !== null) this.objects.push(backup);
   }
 
-  async applyRetention(schedules: readonly { name: string; keep: Keep | null }[], logMs: number): Promise<void> {
+  async applyRetention(
+    schedules: readonly { name: string; keep: Keep | null }[],
+    logMs: number,
+  ): Promise<void> {
     const { target, folder } = this;
     const { wallMs } = target;
     const objects = this.objects.map(({ id, owner, keepUntilMs }) => {

@@ -1,4 +1,4 @@
-/** Retention over 400 simulated days, checked against a statement of its promises that shares no code with it. */
+/** Retention over 400 simulated days, checked against an independent statement of its promises. */
 import { afterEach, expect, it } from '@jest/globals';
 import fc from 'fast-check';
 import type { Keep } from '../../../core/backup/retention.js';
@@ -27,7 +27,14 @@ interface Settings {
 }
 
 const count = fc.oneof(fc.constant(0), fc.integer({ min: 1, max: 4 }));
-const someKeep = fc.record({ last: count, hourly: count, daily: count, weekly: count, monthly: count, yearly: count });
+const someKeep = fc.record({
+  last: count,
+  hourly: count,
+  daily: count,
+  weekly: count,
+  monthly: count,
+  yearly: count,
+});
 const someTime = fc.oneof(fc.constant(Infinity), fc.integer({ min: 0, max: steps }));
 const someSchedule = fc.oneof(
   { weight: 3, arbitrary: fc.record({ everySteps: fc.constantFrom(2, 5, 14, 60), keep: someKeep }) },
@@ -51,7 +58,14 @@ const someSettings = fc
 function promisedBy(keep: Keep, backups: readonly WrittenBackup[]): WrittenBackup[] {
   const prefix = (length: number) => (atMs: number) => new Date(atMs).toISOString().slice(0, length);
   const monday = (atMs: number) => prefix(10)(atMs - ((new Date(atMs).getUTCDay() + 6) % 7) * dayMs);
-  const periods = { last: String, hourly: prefix(13), daily: prefix(10), weekly: monday, monthly: prefix(7), yearly: prefix(4) };
+  const periods = {
+    last: String,
+    hourly: prefix(13),
+    daily: prefix(10),
+    weekly: monday,
+    monthly: prefix(7),
+    yearly: prefix(4),
+  };
   return Object.entries(periods).flatMap(([name, periodOf]) => {
     const newest = [...new Map(backups.map((backup) => [periodOf(backup.atMs), backup])).values()];
     return newest.reverse().slice(0, keep[name as keyof Keep]);
@@ -82,7 +96,8 @@ class Scenario extends ModelCluster {
     }
     for (const { name, everySteps, suspendedAt } of present)
       if (step % everySteps === 0 && step < suspendedAt) this.backUp(name, isUp && random(10) > 0);
-    if (random(50) === 0) this.backUp('', isUp, random(3) === 0 ? 0 : this.target.wallMs + random(90) * dayMs);
+    if (random(50) === 0)
+      this.backUp('', isUp, random(3) === 0 ? 0 : this.target.wallMs + random(90) * dayMs);
     if (isUp) {
       const mark = this.writeMark();
       if (this.isRestorable(mark)) this.restorePoints.push(mark);
@@ -90,7 +105,8 @@ class Scenario extends ModelCluster {
     if (!this.backups.slice(before).some(({ isGood }) => isGood)) return;
     for (const backup of this.backups) {
       const isGoverned = present.some(({ name, keep }) => name === backup.owner && keep !== null);
-      if (backup.owner !== null && backup.keepUntilMs === 0 && !isGoverned && this.has(backup)) this.pinned.add(backup);
+      if (backup.owner !== null && backup.keepUntilMs === 0 && !isGoverned && this.has(backup))
+        this.pinned.add(backup);
     }
     this.target.deleted.length = 0;
     await this.applyRetention(present, windowDays * dayMs);
@@ -116,7 +132,14 @@ class Scenario extends ModelCluster {
       ...good.slice(-1),
       ...this.pinned,
       ...this.backups.filter(({ keepUntilMs }) => keepUntilMs > wallMs),
-      ...schedules.flatMap(({ name, keep }) => (keep === null ? [] : promisedBy(keep, good.filter(({ owner }) => owner === name)))),
+      ...schedules.flatMap(({ name, keep }) =>
+        keep === null
+          ? []
+          : promisedBy(
+              keep,
+              good.filter(({ owner }) => owner === name),
+            ),
+      ),
     ];
     expect({ lostBackups: promised.filter((backup) => !this.has(backup)) }).toEqual({ lostBackups: [] });
     const points = this.restorePoints.filter(({ atMs }) => atMs >= wallMs - windowMs);
@@ -129,7 +152,11 @@ class Scenario extends ModelCluster {
     const windowStartMs = this.lastLogWriteMs - windowMs;
     const newestGood = this.backups.findLast(({ isGood }) => isGood)?.atMs ?? 0;
     const governed = this.backups.filter(
-      (backup) => this.has(backup) && !this.pinned.has(backup) && backup.keepUntilMs <= wallMs && backup.atMs < newestGood,
+      (backup) =>
+        this.has(backup) &&
+        !this.pinned.has(backup) &&
+        backup.keepUntilMs <= wallMs &&
+        backup.atMs < newestGood,
     );
     const counts = schedules.flatMap(({ keep }) => Object.values({ ...keep }));
     const ranges = new Set(this.marks.filter(({ atMs }) => atMs >= windowStartMs).map(({ first }) => first));
@@ -140,7 +167,9 @@ class Scenario extends ModelCluster {
     const oldMarks = this.marks.filter(({ atMs }) => atMs < (base?.atMs ?? 0) - windowMs - 2.1 * dayMs);
     const leftOver = oldMarks.slice(0, -4).flatMap((mark) => mark.files.filter((name) => files.has(name)));
     expect({ leftOver }).toEqual({ leftOver: [] });
-    const expired = [...files].filter(([name]) => name.startsWith(`${this.folder}/`) && name.endsWith('/expired'));
+    const expired = [...files].filter(
+      ([name]) => name.startsWith(`${this.folder}/`) && name.endsWith('/expired'),
+    );
     expect(expired.filter(([, { changedAtMs }]) => changedAtMs < wallMs - 2 * dayMs)).toEqual([]);
   }
 }
@@ -154,11 +183,18 @@ async function simulate(origin: Settings, clone: Settings, cloneAt: number, seed
   for (let step = 0; step < steps; step += 1) {
     target.wallMs = startMs + (step * dayMs) / stepsPerDay;
     await first.step(step, origin, random);
-    if (step >= cloneAt && step < cloneAt + 60 * stepsPerDay) await second.step(step - cloneAt, clone, random);
+    if (step >= cloneAt && step < cloneAt + 60 * stepsPerDay)
+      await second.step(step - cloneAt, clone, random);
   }
 }
 
-const promisesHold = fc.asyncProperty(someSettings, someSettings, fc.nat(steps), fc.integer({ min: 1, max: 1e9 }), simulate);
+const promisesHold = fc.asyncProperty(
+  someSettings,
+  someSettings,
+  fc.nat(steps),
+  fc.integer({ min: 1, max: 1e9 }),
+  simulate,
+);
 
 it('never removes a promised recovery point, and keeps storage bounded', async () => {
   await fc.assert(promisesHold, { numRuns: 10, endOnFailure: true });
