@@ -96,6 +96,7 @@ export class ProcessCluster {
     readonly port: number,
     private readonly options: string[],
     private readonly disks: SmallDisks | null,
+    private readonly environment: Record<string, string>,
   ) {}
 
   /** `fill` may put a cluster that another run left behind into the folder. */
@@ -103,11 +104,12 @@ export class ProcessCluster {
     options: string[] = [],
     disks: SmallDisks | null = null,
     fill: (folder: string) => void | Promise<void> = () => undefined,
+    environment: Record<string, string> = {},
   ): Promise<ProcessCluster> {
     const port = await freePorts(portsUsed);
     const folder = await mkdtemp(path.join(tmpdir(), 'kvorum-process-'));
     await fill(folder);
-    const cluster = new ProcessCluster(folder, port, options, disks);
+    const cluster = new ProcessCluster(folder, port, options, disks, environment);
     await cluster.launch();
     return cluster;
   }
@@ -133,7 +135,8 @@ export class ProcessCluster {
     const settings = ['--port', String(this.port), '--data-dir', this.folder, ...options];
     const command = [process.execPath, launcher, ...settings];
     const [program = '', ...args] = this.disks?.wrap(this.folder, command) ?? command;
-    const child = spawn(program, args, { stdio: ['pipe', 'pipe', 'pipe'] });
+    const env = { ...process.env, ...this.environment };
+    const child = spawn(program, args, { stdio: ['pipe', 'pipe', 'pipe'], env });
     this.disks?.startedAs(child.pid ?? 0);
     const note = (chunk: Buffer) => {
       this.output = (this.output + chunk.toString()).slice(-20_000);
