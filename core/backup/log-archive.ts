@@ -9,7 +9,7 @@
  *      ▲                        │            │ the mark lies in a gap
  *      └──── there is none ─────┴────────────┘
  *
- * Nothing is held back in the logs for it. Who falls behind tells of a gap, and the next mark does too.
+ * A worker whose log was compacted before it was archived reports a gap, and the next mark records it.
  */
 import { isAble } from '../protocol/run-id.js';
 import { highestCount } from '../ring/epoch-values.js';

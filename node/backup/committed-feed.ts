@@ -1,10 +1,11 @@
 /**
- * Tells a child process what is committed in the partitions that it follows. Nothing is held back for it: the
- * log may have gone on when it looks again. What a turn finds goes in one message, and then it waits for the
- * next turn: beside writes there is always something new, and to look at once would cost them dear.
+ * Sends the committed entries of the followed partitions to an archiver process. The feed polls, and batches
+ * each poll into one message, because reading after every commit would slow down writes. Compaction waits for
+ * the feed only within limits (see `archive-cursors.ts`), so entries can be gone by the next poll.
  */
 import type { Entry } from '../../core/protocol/entry.js';
 import type { PastOutcome, PastRead } from '../../core/protocol/history.js';
+import { retainAfter } from '../../core/replication/state/archive-cursors.js';
 import type { Replica } from '../../core/replication/state/replica.js';
 import { packGroups } from '../storage/entry-batch.js';
 
@@ -29,6 +30,8 @@ interface Followed {
   /** The child was sent all up to here, or gets it with the next message. */
   readSeq: number;
   isReading: boolean;
+  /** Allows compaction of the unread entries again; null before the first poll. */
+  release: (() => void) | null;
 }
 
 interface Found {
@@ -55,15 +58,17 @@ export class CommittedFeed {
   constructor(private readonly options: FeedOptions) {}
 
   follow(partition: number, afterSeq: number): void {
-    this.followed.set(partition, { readSeq: afterSeq, isReading: false });
+    this.forget(partition);
+    this.followed.set(partition, { readSeq: afterSeq, isReading: false, release: null });
   }
 
   forget(partition: number): boolean {
+    this.followed.get(partition)?.release?.();
     return this.followed.delete(partition);
   }
 
   forgetAll(): void {
-    this.followed.clear();
+    for (const partition of this.partitions) this.forget(partition);
   }
 
   get partitions(): number[] {
@@ -84,12 +89,14 @@ export class CommittedFeed {
   /** Looks for what is new. */
   turn(): void {
     this.isBehind = false;
-    for (const { partition, log } of this.options.replicas.inspect()) {
+    for (const replica of this.options.replicas.inspect()) {
+      const { partition, log } = replica;
       const followed = this.followed.get(partition);
-      if (followed === undefined || followed.isReading || log.durableCommitSeq <= followed.readSeq) continue;
+      if (followed === undefined) continue;
+      followed.release ??= retainAfter(replica, followed);
+      if (followed.isReading || log.durableCommitSeq <= followed.readSeq) continue;
       this.isBehind ||= this.underWayBytes + this.foundBytes >= underWayBytesMax;
-      if (this.isBehind) break;
-      this.read(partition, followed, log.durableCommitSeq);
+      if (!this.isBehind) this.read(partition, followed, log.durableCommitSeq);
     }
   }
 

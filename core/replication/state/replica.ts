@@ -20,6 +20,7 @@ import type { Entry } from '../../protocol/entry.js';
 import type { AckMemory, RecoveredReplica } from '../../protocol/log-command.js';
 import type { WorkerId } from '../../ring/ring-record.js';
 import { storeKey } from '../../ring/ring-record.js';
+import type { ArchiveCursor } from './archive-cursors.js';
 import type { WriteDone } from './effect.js';
 import type { Leader } from './leader.js';
 import { PartitionLog } from './partition-log.js';
@@ -134,6 +135,8 @@ export interface Replica {
   isDirty: boolean;
   /** Called once when more is committed, as long as it leads. */
   commitWaiters: (() => void)[];
+  /** Positions of the backup and log archive readers; null if there never was one. */
+  archiveCursors: Set<ArchiveCursor> | null;
 }
 
 export function newReplica(partition: number): Replica {
@@ -188,6 +191,7 @@ export function recoveredReplica(found: RecoveredReplica): Replica {
     reportVersion: 1,
     isDirty: false,
     commitWaiters: [],
+    archiveCursors: null,
   };
 }
 

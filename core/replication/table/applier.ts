@@ -10,6 +10,7 @@ import type { AckMemory } from '../../protocol/log-command.js';
 import type { WorkerId } from '../../ring/ring-record.js';
 import { plainFormat, storeKey } from '../../ring/ring-record.js';
 import { holds } from '../../rules.js';
+import { archivedSeq, archiveRetentionBytesMax } from '../state/archive-cursors.js';
 import type { Context } from '../state/context.js';
 import type { DiskSpace } from '../state/disk-pressure.js';
 import { historyShare } from '../state/history-share.js';
@@ -57,6 +58,8 @@ export class Applier {
   private countedAt = -Infinity;
   /** Bytes of each log that stay for those who look back. */
   private historyBytes = Infinity;
+  /** Total size of all logs at the latest checkpoint. */
+  private allLogsBytes = 0;
 
   constructor(private readonly context: Context) {
     this.turns = new ApplyTurns(context.self.id, context.limits.applyDelayMs);
@@ -271,6 +274,7 @@ export class Applier {
   private shareHistory(): void {
     const { limits, replicas } = this.context;
     const sizes = Array.from(replicas.values(), ({ log }) => log.bytes);
+    this.allLogsBytes = sizes.reduce((sum, bytes) => sum + bytes, 0);
     // A log that comes near its own bound is cut as a whole.
     this.historyBytes = Math.min(
       historyShare(sizes, limits.historyBytes),
@@ -284,6 +288,13 @@ export class Applier {
     const held = durable.lastSeq - durable.baseSeq;
     if (bytes <= share) return durable.baseSeq;
     return durable.lastSeq - Math.floor((held * share) / bytes);
+  }
+
+  /** Returns the position after which entries are retained because an archiver has yet to read them. */
+  private archiveSeq(replica: Replica): number {
+    const { isScarce, isLogTooLarge } = this.context.diskPressure;
+    const hasSpace = !isScarce && !isLogTooLarge && this.allLogsBytes <= archiveRetentionBytesMax;
+    return hasSpace ? archivedSeq(replica) : Infinity;
   }
 
   private trim(replica: Replica): void {
@@ -301,7 +312,7 @@ export class Applier {
         : everyone;
     const isScarce = isTooLarge || diskPressure.isHigh || diskPressure.isScarce;
     const historySeq = isScarce ? Infinity : this.historySeq(log);
-    const throughSeq = Math.min(log.checkpointedSeq, kept, historySeq);
+    const throughSeq = Math.min(log.checkpointedSeq, kept, historySeq, this.archiveSeq(replica));
     if (throughSeq <= baseSeq) return;
     log.trim(throughSeq);
     this.context.submit({ type: 'trim', partition: replica.partition, throughSeq }, () =>

@@ -1,0 +1,51 @@
+/** Log compaction waits, within limits, for entries that a backup or the log archive has yet to read. */
+import { expect, it } from '@jest/globals';
+import { defaultLimits } from '../../../core/limits.js';
+import { archiveRetentionBytesMax } from '../../../core/replication/state/archive-cursors.js';
+import { CommittedFeed } from '../../../node/backup/committed-feed.js';
+import { entry, ScriptedWorker } from '../replication/harness.js';
+
+const lastSeq = 10;
+const oversizedBytes = defaultLimits.logBytesPerPartitionMax + 1;
+
+/** Returns the position up to which a checkpoint compacts an oversized log. */
+function compactedSeq(
+  prepare: (follow: (afterSeq: number) => CommittedFeed) => void,
+  logBytes = oversizedBytes,
+) {
+  const found = { lastSeq, commitSeq: lastSeq, appliedSeq: lastSeq - 1, tail: [entry(1, lastSeq)], logBytes };
+  const worker = new ScriptedWorker(found);
+  const replicas = { inspect: () => [worker.replica], readPast: () => undefined };
+  prepare((afterSeq) => {
+    const feed = new CommittedFeed({ replicas, send: () => undefined, missed: () => false });
+    feed.follow(0, afterSeq);
+    feed.turn();
+    return feed;
+  });
+  for (let tick = 0; tick < 2; tick += 1) {
+    worker.settle();
+    worker.pass(defaultLimits.tickMs);
+  }
+  for (const done of worker.checkpoints.splice(0)) done([{ partition: 0, seq: lastSeq }]);
+  return worker.replica.log.durable.baseSeq;
+}
+
+it('compacts the entire log if nothing archives it', () => {
+  expect(compactedSeq(() => undefined)).toBe(lastSeq);
+});
+
+it('retains the entries that the slowest reader has not read', () => {
+  expect(compactedSeq((follow) => [7, 4].forEach((seq) => void follow(seq)))).toBe(4);
+});
+
+it.each<[string, (feed: CommittedFeed) => void]>([
+  ['stops following the partition', (feed) => void feed.forget(0)],
+  ['stops', (feed) => feed.forgetAll()],
+  ['continues from a later position', (feed) => feed.follow(0, lastSeq)],
+])('releases the entries when the reader %s', (_name, release) => {
+  expect(compactedSeq((follow) => release(follow(4)))).toBe(lastSeq);
+});
+
+it('ignores a stalled reader once the logs exceed the retention limit', () => {
+  expect(compactedSeq((follow) => void follow(4), archiveRetentionBytesMax + 1)).toBe(lastSeq);
+});
