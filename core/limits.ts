@@ -85,6 +85,9 @@ export const largeBytesMin = 16 * 1024;
 /** Of any key, whatever is set: longer ones may have been stored before a bound was lowered. */
 export const keyBytesMost = 1_024;
 
+/** Upper bound of `valueBytesMax`. Stored values can be this large whatever the current setting is. */
+export const valueBytesMost = 16 * 1024 * 1024;
+
 export const defaultLimits: Limits = {
   leaseMs: 800,
   leaseRenewalMs: 200,
@@ -150,7 +153,7 @@ export function limitProblems(limits: Limits): string[] {
   require(limits.replacementDelayMs > limits.suspicionMs, 'replacementDelayMs must be above suspicionMs');
   // What a message between workers can carry.
   require(limits.keyBytesMax <= keyBytesMost, 'keyBytesMax must be at most 1024');
-  require(limits.valueBytesMax <= 16 * 1024 * 1024, 'valueBytesMax must be at most 16 MiB');
+  require(limits.valueBytesMax <= valueBytesMost, 'valueBytesMax must be at most 16 MiB');
   require(limits.uncommittedBytesMax > 2 * limits.valueBytesMax, 'uncommittedBytesMax must hold two values');
   require(limits.syncBytesMax > 2 * limits.valueBytesMax, 'syncBytesMax must hold two values');
   require(limits.peerQueueBytesMax > 2 * limits.valueBytesMax, 'peerQueueBytesMax must hold two values');

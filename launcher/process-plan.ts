@@ -128,8 +128,8 @@ function entry(values: LauncherValues, certificate: CertificateFiles | null): st
   return [...rules, '--tls', tlsModeOf(values), ...files];
 }
 
-/** Only what somebody gave: defaults are the programs' own. */
-function passedOn(given: ReadonlyMap<string, string>): string[] {
+/** Returns the explicitly given settings that all processes share, as command-line options. */
+export function passedOn(given: ReadonlyMap<string, string>): string[] {
   return Object.entries({ ...limitSettings, ...observabilitySettings, ...doorSettings }).flatMap(
     ([key, setting]) => {
       const value = given.get(key);

@@ -1,8 +1,10 @@
 /** What `kvorum restore` is told. */
 import { parseTarget } from '../core/backup/target-spec.js';
 import { backupIdentitySetting, identityProblem } from '../platform/configuration/backup-identity-setting.js';
+import { limitSettings, limitsOf } from '../platform/configuration/limit-settings.js';
 import { integer, text } from '../platform/configuration/setting.js';
 import { readSettings } from '../platform/program.js';
+import type { StartedWith } from '../platform/program.js';
 import type { Values } from '../platform/configuration/setting.js';
 
 export const restoreSettings = {
@@ -36,6 +38,7 @@ export const restoreSettings = {
     range: { min: 0, max: 15 },
   }),
   ...backupIdentitySetting,
+  ...limitSettings,
 };
 
 export type RestoreValues = Values<typeof restoreSettings>;
@@ -43,6 +46,7 @@ export type RestoreValues = Values<typeof restoreSettings>;
 const program = {
   name: 'kvorum-restore',
   description: 'Makes a new store on this machine from a backup: the store as it was at one instant.',
+  usual: Object.keys(restoreSettings).filter((key) => !(key in limitSettings)),
   closing: `
   npm run restore -- --from /backups --data-dir new-folder
   npm start -- --data-dir new-folder`,
@@ -63,6 +67,9 @@ export function restoreProblems({ from, dataDir, at, workers, replicationFactor 
 }
 
 /** Ends the process if the settings cannot be used. */
-export function readRestoreSettings(): RestoreValues {
-  return readSettings(program, restoreSettings, restoreProblems).values;
+export function readRestoreSettings(): StartedWith<typeof restoreSettings> {
+  return readSettings(program, restoreSettings, (values) => [
+    ...restoreProblems(values),
+    ...limitsOf(values).problems,
+  ]);
 }

@@ -18,7 +18,7 @@ import { launcherSettings } from './config.js';
 import { checkRestore, DataFolder, isRestoreBegun, noteRestore } from './data-folder.js';
 import type { Display } from './display.js';
 import { LocalCluster } from './local-cluster.js';
-import { planProcesses } from './process-plan.js';
+import { passedOn, planProcesses } from './process-plan.js';
 import type { PlannedProcess } from './process-plan.js';
 import { readRestoreSettings } from './restore-settings.js';
 import { sparePort } from './spare-ports.js';
@@ -27,7 +27,7 @@ const interruptedExitCode = 130;
 /** What a worker cannot read may be readable a moment later. */
 const patienceMs = 15_000;
 
-const values = readRestoreSettings();
+const { values, given } = readRestoreSettings();
 passIdentityOn(values.backupIdentity);
 const folder = path.resolve(values.dataDir);
 const data = openFolder();
@@ -76,12 +76,13 @@ function lookFor(wanted: string): void {
 /** The store that was lost may still hold the usual ports. */
 async function planFreePorts(): Promise<PlannedProcess[]> {
   const usual = { ...defaultsOf(launcherSettings), workers: data.workers };
-  const planned = (port: number) => planProcesses({ ...usual, port }, new Map(), data);
+  const planned = (port: number) => planProcesses({ ...usual, port }, given, data);
   return planned(await sparePort(usual.host, (port) => planned(port).flatMap(({ ports }) => ports)));
 }
 
 function doneText(): string {
-  return `\n${folder} holds the store. Start it:\n\n  npm start -- --data-dir ${values.dataDir}`;
+  const options = ['--data-dir', values.dataDir, ...passedOn(given)].join(' ');
+  return `\n${folder} holds the store. Start it:\n\n  npm start -- ${options}`;
 }
 
 /** A line for each change; at the end it ends the store. */

@@ -10,6 +10,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
+import { largestValueOptions } from '../platform/configuration/limit-settings.js';
 import { flag, text } from '../platform/configuration/setting.js';
 import { readableJson } from '../platform/http/readable-json.js';
 import { readSettings, stopOnHangUp } from '../platform/program.js';
@@ -96,7 +97,9 @@ async function tryRestore(from: string, { id, clusterId }: FoundSource): Promise
   const port = await sparePort(host, (first) =>
     [first, first + 1, first + 1 + peerPortDistance].map((one) => ({ port: one, use: 'the test' })),
   );
-  const started = run('main.js', ['--data-dir', dataDir, '--workers', '1', '--port', String(port)]);
+  const shape = ['--data-dir', dataDir, '--workers', '1', '--port', String(port)];
+  // The comparison sends every value, and a backup does not record the limits of its cluster.
+  const started = run('main.js', [...shape, ...largestValueOptions]);
   while ((await readClusterView(`http://${host}:${port}`))?.isUsable !== true) {
     if (started.isOver()) throw new NotRestored('The store that was restored does not start.');
     await pause(pollMs);

@@ -1,5 +1,5 @@
 /** Every limit of the protocol as a setting, so that all three programs take them in the same words. */
-import { defaultLimits, limitProblems } from '../../core/limits.js';
+import { defaultLimits, limitProblems, valueBytesMost } from '../../core/limits.js';
 import type { Limits } from '../../core/limits.js';
 import { byteSize, duration, integer } from './setting.js';
 import type { Range, Setting } from './setting.js';
@@ -87,7 +87,16 @@ export const limitSettings = Object.fromEntries(
  * lowered. A stream that closes on one of them closes again and again, and a worker that takes no log with
  * one in it is never level with the others.
  */
-const valuesBytesLeast = 2 * 16 * 1024 * 1024;
+const valuesBytesLeast = 2 * valueBytesMost;
+
+/** Command-line options with which a cluster accepts every value that a backup can contain. */
+export const largestValueOptions: readonly string[] = [
+  ...['--value-bytes-max', String(valueBytesMost)],
+  ...['--uncommitted-bytes-max', '--sync-bytes-max', '--peer-queue-bytes-max'].flatMap((option) => [
+    option,
+    String(3 * valueBytesMost),
+  ]),
+];
 
 /** The limits among a program's values, and what does not fit together. */
 export function limitsOf(values: Limits): { limits: Limits; problems: string[] } {
