@@ -125,7 +125,7 @@ class KeyRestore {
     } catch (error) {
       const { created, replaced } = this.total;
       if (created + replaced === 0 || dryRun || !(error instanceof KvorumError)) throw error;
-      const message = `${created + replaced} keys are back; the same command goes on. ${error.message}`;
+      const message = `${created + replaced} keys were restored; run the same command to resume after fixing this error in the next batch: ${error.message}`;
       throw new UnknownOutcomeError(message, { code: error.code, applied: 'unknown', cause: error });
     }
   }

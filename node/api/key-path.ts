@@ -90,7 +90,8 @@ export function parseKey(path: string, keyBytesMax: number, prefix = kvPrefix): 
   if (encoded.length === 0) throw malformedKey('it is empty');
   if (encoded.includes('#')) throw malformedKey('a # must be percent-encoded');
   // Three characters can stand for a byte; what is longer than that need not be decoded to be refused.
-  if (encoded.length > 3 * keyBytesMax) throw malformedKey(`it is longer than ${keyBytesMax} bytes`);
+  if (encoded.length > 3 * keyBytesMax)
+    throw malformedKey(`it is longer than ${keyBytesMax} bytes (--key-bytes-max)`);
   const key = percentDecoded(encoded);
   if (key === null) throw malformedKey('a % is not followed by two hexadecimal digits');
   return checkedKey(key, keyBytesMax);
@@ -98,7 +99,7 @@ export function parseKey(path: string, keyBytesMax: number, prefix = kvPrefix): 
 
 export function checkedKey(key: Buffer, keyBytesMax: number): Buffer {
   if (key.length > keyBytesMax)
-    throw malformedKey(`it is ${key.length} bytes long, ${keyBytesMax} are allowed`);
+    throw malformedKey(`it is ${key.length} bytes long, ${keyBytesMax} are allowed (--key-bytes-max)`);
   if (key.includes(0)) throw malformedKey('it contains a zero byte');
   if (!isUtf8(key)) throw malformedKey('it is not UTF-8');
   return key;

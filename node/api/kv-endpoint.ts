@@ -32,7 +32,10 @@ export class KvEndpoint implements Endpoint<KvCall> {
   }
 
   bodyTooLarge(): KvorumError {
-    return new KvorumError('value-too-large', `A value is at most ${this.bodyBytesMax} bytes.`);
+    return new KvorumError(
+      'value-too-large',
+      `A value is at most ${this.bodyBytesMax} bytes (--value-bytes-max).`,
+    );
   }
 
   accept(head: RequestHead, target: SplitTarget): KvCall {

@@ -33,7 +33,10 @@ export function keyIn(row: Readonly<Record<string, unknown>>, where: string, key
   if (typeof key !== 'string' || key === '') throw malformedBody(where, 'key is a text that is not empty');
   const bytes = textBytes(key, 'key', where);
   if (bytes.length > keyBytesMax)
-    throw malformedBody(where, `the key is ${bytes.length} bytes long, ${keyBytesMax} are allowed`);
+    throw malformedBody(
+      where,
+      `the key is ${bytes.length} bytes long, ${keyBytesMax} are allowed (--key-bytes-max)`,
+    );
   if (bytes.includes(0)) throw malformedBody(where, 'the key contains a zero byte');
   return bytes;
 }
@@ -49,7 +52,7 @@ export function valueIn(
   if (bytes.length > limits.valueBytesMax)
     throw new KvorumError(
       'value-too-large',
-      `Nothing was applied: ${where}: a value is at most ${limits.valueBytesMax} bytes.`,
+      `Nothing was applied: ${where}: the value is ${bytes.length} bytes long, ${limits.valueBytesMax} are allowed (--value-bytes-max).`,
     );
   return bytes;
 }

@@ -16,8 +16,10 @@ import { parseWanted } from '../../core/backup/wanted-restore.js';
 import { KvorumError } from '../../core/errors.js';
 import type { Limits } from '../../core/limits.js';
 import { KeyReader, KeyReaderFailure } from '../../platform/restore/key-reader.js';
+import type { ReturnedRow } from '../../platform/restore/key-reader.js';
 import { ComparedRows } from '../api/import/compared-rows.js';
-import { importRowIn } from '../api/import/import-row.js';
+import { importRowIn, rowProblem } from '../api/import/import-row.js';
+import type { ImportRow } from '../api/import/import-row.js';
 import type { KeyRestores, Store } from '../ports.js';
 
 export type KeyRows = Pick<KeyReader, 'begin' | 'next' | 'end'>;
@@ -80,7 +82,7 @@ export class KeyRestoreHost implements KeyRestores {
     let ended = 0;
     for (let part = await reader.next(); part !== null; part = await reader.next()) {
       const begunAt = performance.now();
-      await rows.take(part.rows.map((row) => importRowIn({ ...row }, `the key ${row.key}`, limits)));
+      await rows.take(part.rows.map((row) => importRowOf(row, limits)));
       ended += part.ended;
       const { created, replaced, kept } = rows.some;
       hosted.report = {
@@ -122,6 +124,16 @@ export class KeyRestoreHost implements KeyRestores {
 
   controllerGone(controller: string): void {
     for (const [run, hosted] of this.runs) if (hosted.controller === controller) this.end(run);
+  }
+}
+
+/** @throws Error if the cluster does not accept the row, for example because it exceeds a limit */
+function importRowOf(row: ReturnedRow, limits: Limits): ImportRow {
+  try {
+    return importRowIn({ ...row }, 'The restore stopped at a key that the cluster rejects', limits);
+  } catch (error) {
+    if (!(error instanceof KvorumError)) throw error;
+    throw new Error(`${rowProblem({ ...row }, error)}. Keys restored before it remain.`, { cause: error });
   }
 }
 

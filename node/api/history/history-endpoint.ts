@@ -1,7 +1,7 @@
 /** `/v1/history`: which versions a key had, the newest first, as far as the history reaches back. */
 import { Buffer } from 'node:buffer';
 import { KvorumError } from '../../../core/errors.js';
-import type { Limits } from '../../../core/limits.js';
+import { keyBytesMost } from '../../../core/limits.js';
 import type { HistoryQuery, HistoryResult, PastChange } from '../../../core/protocol/history.js';
 import type { Reply } from '../../../platform/http/reply.js';
 import type { Endpoint } from '../endpoint.js';
@@ -24,7 +24,7 @@ export interface HistoryCall {
 export class HistoryEndpoint implements Endpoint<HistoryCall> {
   readonly bodyBytesMax = 0;
 
-  constructor(private readonly services: RangeServices & { limits: Limits }) {}
+  constructor(private readonly services: RangeServices) {}
 
   bodyTooLarge(): KvorumError {
     return new KvorumError('unexpected-body', 'This takes no body.');
@@ -32,7 +32,7 @@ export class HistoryEndpoint implements Endpoint<HistoryCall> {
 
   accept(_head: RequestHead, { path, query }: SplitTarget): HistoryCall {
     const parameters = parseQuery(query, ['key', 'limit', 'after', 'values']);
-    const key = keyOf(path, parameters, this.services.limits.keyBytesMax, `${path}/`);
+    const key = keyOf(path, parameters, keyBytesMost, `${path}/`);
     const limit = numberIn(parameters, 'limit') ?? limitUsual;
     const values = parameters.get('values') ?? 'false';
     if (limit > limitMax) throw malformed(`limit is at most ${limitMax}`);

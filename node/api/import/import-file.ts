@@ -9,7 +9,7 @@ import type { Limits } from '../../../core/limits.js';
 import type { Operation } from '../../../core/protocol/operation.js';
 import type { Store } from '../../ports.js';
 import { checkFormat } from '../transactions/transaction-endpoint.js';
-import { importRowIn, operationsOf } from './import-row.js';
+import { importRowIn, operationsOf, rowProblem } from './import-row.js';
 import type { ImportRow, RowCondition } from './import-row.js';
 import { NdjsonLines } from './ndjson-lines.js';
 
@@ -48,10 +48,14 @@ export class ImportFile {
 
   /** Resolves when all is stored. Throws {@link KvorumError}, whose text says what was. */
   async take(body: AsyncIterable<Uint8Array>): Promise<void> {
-    const lines = new NdjsonLines(6 * this.options.limits.valueBytesMax + 64 * 1024);
+    const { valueBytesMax } = this.options.limits;
+    const lines = new NdjsonLines(6 * valueBytesMax + 64 * 1024);
     for await (const piece of body) {
       const whole = lines.push(piece);
-      if (whole === null) throw this.refusal(`line ${this.lines + 1} is too long`);
+      if (whole === null) {
+        const limit = `a value is at most ${valueBytesMax} bytes (--value-bytes-max)`;
+        throw this.refusal(`line ${this.lines + 1} is too long: ${limit}`);
+      }
       for (const line of whole) await this.takeLine(line);
     }
     await this.takeLine(lines.rest());
@@ -100,7 +104,7 @@ export class ImportFile {
       row = importRowIn(fields, `line ${this.lines}`, limits);
     } catch (error) {
       if (!(error instanceof KvorumError)) throw error;
-      throw this.refusal(error.detail.replace(/^Nothing was applied: /, '').replace(/\.$/, ''));
+      throw this.refusal(rowProblem(fields, error));
     }
     if (row.isDeleted && sink.condition !== 'none')
       throw this.refusal(`line ${this.lines} deletes a key, which does not go with existing=`);

@@ -2,6 +2,7 @@
  * A row of an import: a key with its value, or one that is deleted. What comes out of a backup also says how
  * the key ends: `ttl`, the seconds that it has left, or `with`, the key that it ends with.
  */
+import type { KvorumError } from '../../../core/errors.js';
 import { keyBytesMost } from '../../../core/limits.js';
 import type { Limits } from '../../../core/limits.js';
 import { expiringKeyBytesMax } from '../../../core/protocol/expiry.js';
@@ -28,6 +29,7 @@ type Fields = Readonly<Record<string, unknown>>;
 /** `absent`: only if the key is. A version: only if it still has that. */
 export type RowCondition = 'none' | 'absent' | Version;
 
+const shownKeyLength = 60;
 const noValue = new Uint8Array(0);
 const plain = { contentType: '', value: noValue, by: 0, min: null, max: null };
 
@@ -39,6 +41,17 @@ export function importRowIn(row: Fields, where: string, limits: Limits): ImportR
   const value = valueIn(row, where, limits);
   const contentType = typeIn(row, where);
   return { key, isDeleted, value, contentType, ...endIn(row, key, where) };
+}
+
+/**
+ * Describes why `importRowIn` rejected a row, and identifies its key. The text does not state whether anything
+ * was applied, because earlier rows may have been.
+ */
+export function rowProblem({ key }: Fields, error: KvorumError): string {
+  const reason = error.detail.replace(/^Nothing was applied: /, '').replace(/\.$/, '');
+  if (typeof key !== 'string') return reason;
+  const shown = key.length > shownKeyLength ? `${key.slice(0, shownKeyLength)}...` : key;
+  return `${reason}; the key is ${JSON.stringify(shown)}`;
 }
 
 function endIn(

@@ -14,3 +14,14 @@ it('keys that are longer than is allowed now can be read and deleted, and not wr
   for (const method of ['GET', 'HEAD', 'DELETE']) expect(() => call(method)).not.toThrow();
   expect(() => call('PUT')).toThrow('longer than 100 bytes');
 });
+
+it('renews and releases stored keys that exceed the limit, but does not increment them', () => {
+  const limits = { ...defaultLimits, keyBytesMax: 100 };
+  const post = (query: string) => {
+    const lines = [`POST /v1/kv/${'k'.repeat(200)}?${query} HTTP/1.1`, 'Host: x', 'If-Match: "1-1"'];
+    const { head } = parseHead(lines.join('\r\n'), 64);
+    return parseCall(head, splitTarget(head.target), limits);
+  };
+  for (const query of ['renew=30', 'release']) expect(() => post(query)).not.toThrow();
+  expect(() => post('increment=1')).toThrow('--key-bytes-max');
+});

@@ -88,3 +88,22 @@ it('ends with the stream of its controller', async () => {
   expect(ends()).toBeGreaterThan(0);
   expect(reports).toEqual([]);
 });
+
+it.each([
+  [
+    '--value-bytes-max',
+    { key: 'users/'.padEnd(1_000, 'k'), value: 'v'.repeat(defaultLimits.valueBytesMax + 1) },
+  ],
+  ['--key-bytes-max', { key: 'users/'.padEnd(defaultLimits.keyBytesMax + 1, 'k'), value: '1' }],
+])('fails at a row that exceeds %s, and names the setting and the key', async (setting, row) => {
+  const { over } = start([
+    { rows: [{ key: 'a', value: '1' }], done: 4, ended: 0 },
+    { rows: [row], done: 8, ended: 0 },
+  ]);
+  host.order('c', order);
+  const { state, counts, reason } = await over;
+  expect([state, counts.created]).toEqual(['failed', 1]);
+  expect(reason).toContain(setting);
+  expect(reason).toContain('users/kkk');
+  expect(reason).not.toContain('Nothing was applied');
+});
