@@ -9,10 +9,16 @@ const whatIsWrong = {
   '…': 'a command with … cannot be pasted',
 };
 
-/** The blocks of commands in a document, each with the number of its first line. */
+/** Returns the `sh` and `bash` code blocks of a document. */
 export function shellBlocks(text) {
-  return [...text.matchAll(/^( *(?:\d+\. )?)```(?:sh|bash)\n(.*?)^ *```$/gms)].map(
-    ({ 1: { length: indent }, 2: block, index }) => ({
+  return codeBlocks(text).filter(({ language }) => language === 'sh' || language === 'bash');
+}
+
+/** Returns the fenced code blocks of a document, each with its language and the number of its first line. */
+export function codeBlocks(text) {
+  return [...text.matchAll(/^( *(?:\d+\. |[-*] )?)```(\w*)[^`\n]*\n(.*?)^ *```$/gms)].map(
+    ({ 1: { length: indent }, 2: language, 3: block, index }) => ({
+      language,
       line: text.slice(0, index).split('\n').length + 1,
       commands: block.replaceAll(new RegExp(`^ {1,${indent || 1}}`, 'gm'), (found) => (indent ? '' : found)),
     }),

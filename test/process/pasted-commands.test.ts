@@ -1,16 +1,15 @@
 /** The commands in the documents, typed into the prompts of bash and zsh beside a real store. */
-import { spawn } from 'node:child_process';
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, rmSync, symlinkSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterAll, beforeAll, describe, expect, jest } from '@jest/globals';
-import { program } from '../cli/command.js';
+import { readRepositoryFile, repositoryRoot, shellBlocks } from '../support/code-blocks.js';
 import { isHere } from '../support/machine.js';
-import type { Need } from '../support/machine.js';
 import { itWith } from '../support/needs.js';
 import { ProcessCluster } from './cluster.js';
+import { typed } from './typed-commands.js';
 
-/** `test/cli` pastes those of docs/command_line.md. */
+/** `test/cli` pastes those of docs/command_line.md, and `backup-procedures` those of docs/backup.md. */
 const documents = [
   'README',
   'docs/api_spec',
@@ -24,12 +23,7 @@ const documents = [
 const elsewhere = /\b(?:npm|kubectl|helm|docker|prometheus|promtool)\b|localhost:(?!740\d)/;
 /** What curl prints and does not call a failure. */
 const unexpected = /urn:kvorum:error:(?!precondition-failed|key-not-found|out-of-bounds)/;
-const shells = { bash: ['--norc', '-i', '-s'], zsh: ['-f', '-i', '-s'] };
 
-const root = path.resolve(import.meta.dirname, '../../..');
-const { shellBlocks } = (await import(path.join(root, 'scripts/lint/shell-commands.mjs'))) as {
-  shellBlocks: (text: string) => { line: number; commands: string }[];
-};
 const folder = mkdtempSync(path.join(tmpdir(), 'kvorum-pasted-'));
 let cluster: ProcessCluster;
 
@@ -45,44 +39,24 @@ afterAll(async () => {
 });
 
 describe.each(documents)('the commands in %s.md', (document) => {
-  const blocks = shellBlocks(readFileSync(path.join(root, `${document}.md`), 'utf8'))
+  const blocks = shellBlocks(readRepositoryFile(`${document}.md`))
     .filter(({ commands }) => !elsewhere.test(commands))
     .filter(({ commands }) => !commands.includes('sqlite3') || isHere('sqlite3'));
 
-  for (const [shell, options] of Object.entries(shells)) {
-    itWith(shell as Need, 'curl')(`can be pasted into ${shell}`, async () => {
+  for (const shell of ['bash', 'zsh'] as const) {
+    itWith(shell, 'curl')(`can be pasted into ${shell}`, async () => {
       expect(blocks.length).toBeGreaterThan(0);
       const place = path.join(folder, `${shell}-${path.basename(document)}`);
       mkdirSync(place);
       symlinkSync(cluster.folder, path.join(place, 'kvorum-data'));
-      symlinkSync(path.join(root, 'dist'), path.join(place, 'dist'));
+      symlinkSync(path.join(repositoryRoot, 'dist'), path.join(place, 'dist'));
+      const environment = { KVORUM_URL: cluster.workerUrl(0) };
       for (const { line, commands } of blocks) {
-        const { code, output } = await typed(shell, options, place, commands);
+        const { code, output } = await typed({ shell, cwd: place, port: cluster.port, environment }, commands)
+          .ended;
         const isFine = code === 0 && !unexpected.test(output);
         expect(isFine ? 'fine' : `line ${line}: code ${code}\n${output}`).toBe('fine');
       }
     });
   }
 });
-
-/** Ends at the first command that fails. */
-function typed(shell: string, options: string[], cwd: string, commands: string) {
-  const here = commands.replaceAll(
-    /(?:localhost|127\.0\.0\.1):740(\d)/g,
-    (_, process) => `127.0.0.1:${cluster.port + Number(process)}`,
-  );
-  const env = { ...process.env, PS1: '', KVORUM_URL: cluster.workerUrl(0) };
-  // A session of its own: an interactive shell would take the terminal away from whoever runs the tests.
-  const child = spawn(shell, options, { cwd, env, detached: true, stdio: 'pipe' });
-  let output = '';
-  for (const stream of [child.stdout, child.stderr])
-    stream.setEncoding('utf8').on('data', (chunk: string) => (output += chunk));
-  const npx = `npx() { shift; "${process.execPath}" "${program}" "$@"; }`;
-  // What is shown for some seconds ends as it should; here a moment is enough.
-  const timeout = 'timeout() { shift; command timeout 0.5 "$@" || [ $? -eq 124 ]; }';
-  child.stdin.end(`${npx}\n${timeout}\nset -e\n${here}\nexit 0\n`);
-  return new Promise<{ code: number | null; output: string }>((resolve, reject) => {
-    child.once('error', reject);
-    child.once('close', (code) => resolve({ code, output }));
-  });
-}

@@ -33,11 +33,11 @@ export class S3Server {
 
   private constructor(private readonly server: Server) {}
 
-  static async start(): Promise<S3Server> {
+  static async start(port = 0, host = '127.0.0.1'): Promise<S3Server> {
     const server = createServer();
     const started = new S3Server(server);
     server.on('request', (request, response) => void started.read(request, response));
-    await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
+    await new Promise<void>((resolve) => server.listen(port, host, resolve));
     return started;
   }
 

@@ -1,0 +1,22 @@
+/** Extracts code blocks from the documentation, with the same parser as the documentation lint. */
+import { readFileSync } from 'node:fs';
+import path from 'node:path';
+
+export interface CodeBlock {
+  /** Number of the block's first line in the document. */
+  line: number;
+  /** Empty if the fence specifies none. */
+  language: string;
+  commands: string;
+}
+
+export const repositoryRoot = path.resolve(import.meta.dirname, '../../..');
+
+export const { codeBlocks, shellBlocks } = (await import(
+  path.join(repositoryRoot, 'scripts/lint/shell-commands.mjs')
+)) as Record<'codeBlocks' | 'shellBlocks', (text: string) => CodeBlock[]>;
+
+/** Returns the text of a file, given by its path in the repository. */
+export function readRepositoryFile(file: string): string {
+  return readFileSync(path.join(repositoryRoot, file), 'utf8');
+}
