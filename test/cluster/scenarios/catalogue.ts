@@ -3,6 +3,7 @@ import type { Fault } from '../commands.js';
 import type { Trial } from '../trial.js';
 import { rights } from './access.js';
 import { applications } from './applications.js';
+import { backupProcedures } from './backup-procedures.js';
 import { careless } from './careless.js';
 import { kubectlKvorum } from './command-line.js';
 import { closing } from './closing.js';
@@ -61,6 +62,7 @@ export const scenarios: Scenario[] = [
   { name: 'closing', needs: [], run: closing },
   { name: 'reinstall', needs: [], run: reinstall },
   { name: 'everything-burns', needs: [], run: everythingBurns },
+  { name: 'backup-procedures', needs: [], run: backupProcedures },
   // It removes the store, and begins another with the earlier release.
   { name: 'earlier-release', needs: [], run: earlierRelease },
 ];

@@ -94,6 +94,16 @@ async function burn(kubernetes: Kubernetes): Promise<void> {
   await deleteVolumes(kubernetes, '--wait=false');
 }
 
+/** Uninstalls the release, if it exists, and deletes the volumes of its workers. */
+export async function removeCluster(kubernetes: Kubernetes): Promise<void> {
+  const { namespace, release } = kubernetes;
+  if ((await helm(['list', '--namespace', namespace, '--short'])).split('\n').includes(release)) {
+    await helm(['uninstall', release, '--namespace', namespace]);
+    await cleared(kubernetes);
+  }
+  await deleteVolumes(kubernetes);
+}
+
 /** Once more when the pods are gone: while their StatefulSet is there, it makes new ones. */
 async function deleteVolumes(kubernetes: Kubernetes, ...options: string[]): Promise<void> {
   const selector = `app.kubernetes.io/instance=${kubernetes.release},app.kubernetes.io/component=worker`;

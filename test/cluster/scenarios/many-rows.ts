@@ -37,11 +37,17 @@ export function keptRows(prefix: string, from: number, to: number): [key: string
 export async function storeKeptRows(trial: Trial, prefix: string, count: number): Promise<void> {
   for (let from = 0; from < count; from += rowsMax) {
     const rows = keptRows(prefix, from, Math.min(from + rowsMax, count));
-    const lines = rows.map(([key, value]) => JSON.stringify({ key, value }));
-    const input = [...lines, JSON.stringify({ end: true, rows: rows.length }), ''].join('\n');
-    // An import can be repeated.
-    await waitFor('an import', storeMsMax, () => inPod(trial, importProgram, [], input));
+    await importRows(
+      trial,
+      rows.map(([key, value]) => ({ key, value })),
+    );
   }
+}
+
+/** Imports the rows in one request, which is retried until it succeeds. */
+export async function importRows(trial: Trial, rows: readonly object[]): Promise<void> {
+  const input = [...rows, { end: true, rows: rows.length }].map((row) => `${JSON.stringify(row)}\n`).join('');
+  await waitFor('an import', storeMsMax, () => inPod(trial, importProgram, [], input));
 }
 
 /** An export of all keys that begin so. */
