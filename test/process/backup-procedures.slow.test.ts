@@ -14,6 +14,7 @@ import type { BlockId, ExampleValues, LocalProcedure } from '../support/backup-p
 import type { Need } from '../support/machine.js';
 import { describeWith, itWith } from '../support/needs.js';
 import { S3Server } from '../support/s3-server.js';
+import { eventually } from './cluster.js';
 import { DocumentedHost } from './documented-host.js';
 import type { Contents, HostCluster, HostProfile } from './documented-host.js';
 
@@ -120,7 +121,17 @@ async function queryEach(files: string[], lines: string[], on = host): Promise<s
   return rows;
 }
 
-/** Creates a key pair and a cluster whose latest backup is encrypted and contains the seeded data. */
+/** Takes backups until the query finds a row in a partition file. Very recent writes are in a tail file. */
+async function queryNewBackup(lines: string[], on = host): Promise<string> {
+  const attempt = async () => {
+    const backupName = (await on.run('npx kvorum backup')).trim();
+    const rows = await queryEach(on.files(new RegExp(`${backupName}/p\\d`)), lines, on);
+    return rows === '' ? undefined : rows;
+  };
+  return eventually('the row in a partition file', attempt, 120_000);
+}
+
+/** Creates a key pair, and a cluster with data that encrypts its backups. */
 async function encryptingCluster() {
   const on = newHost();
   await paste(linesOf('keyPair'), { on });
@@ -128,7 +139,6 @@ async function encryptingCluster() {
   const { cluster } = await paste(linesOf('encryptingStart'), { on, recipient });
   await on.archived();
   await seed(cluster);
-  await on.run('npx kvorum backup');
   return { on, cluster };
 }
 
@@ -220,9 +230,7 @@ const procedures: Record<LocalProcedure, () => Promise<void>> = {
   },
 
   async inspection() {
-    const backupName = (await host.run('npx kvorum backup')).trim();
-    const partitionFiles = host.files(new RegExp(`${backupName}/p\\d.*\\.gz$`));
-    expect(await queryEach(partitionFiles, linesOf('partitionFile'))).toMatch(/^users\/42\|.*\|Grace\|5\n$/);
+    expect(await queryNewBackup(linesOf('partitionFile'))).toMatch(/^users\/42\|.*\|Grace\|5\n$/);
     const earlier = host.files(/\/log\/.*\.gz$/);
     await source.put('users/42', 'Hopper');
     await host.archived();
@@ -233,6 +241,7 @@ const procedures: Record<LocalProcedure, () => Promise<void>> = {
 
   async encryption() {
     const { on, cluster } = await encryptingCluster();
+    await on.run('npx kvorum backup');
     const version = await cluster.put('written/last', 'only in the log archive');
     const contents = await cluster.contents();
     await on.archived();
@@ -248,7 +257,7 @@ const procedures: Record<LocalProcedure, () => Promise<void>> = {
   async 'manual decryption'() {
     const { on } = await encryptingCluster();
     const query = linesOf('partitionFile').filter((line) => line.startsWith('sqlite3'));
-    const rows = await queryEach(on.files(/\/p\d.*\.age$/), [...linesOf('age'), ...query], on);
+    const rows = await queryNewBackup([...linesOf('age'), ...query], on);
     expect(rows).toMatch(/^users\/42\|.*\|Grace\|5\n$/);
   },
 };
