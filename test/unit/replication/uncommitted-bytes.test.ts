@@ -1,0 +1,13 @@
+/** Admission of writes under a low `uncommittedBytesMax`. */
+import { expect, it } from '@jest/globals';
+import { ScriptedWorker } from './harness.js';
+
+it('admits one write that exceeds the limit, and rejects others until it is committed', () => {
+  const worker = new ScriptedWorker({}, { uncommittedBytesMax: 40 });
+  worker.serve(2);
+  const lastSeq = worker.replica.log.lastSeq;
+  expect(worker.write('first', new Uint8Array(100))).toEqual([]);
+  worker.settle();
+  expect(worker.replica.log.lastSeq).toBe(lastSeq + 1);
+  expect(worker.write('second')).toMatchObject([{ type: 'notApplied', reason: 'overloaded' }]);
+});
