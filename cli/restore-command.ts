@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { ask, storeOf as partsOf } from '../client/json-call.js';
-import { KvorumError, UnknownOutcomeError } from '../client/index.js';
+import { InvalidRequestError, KvorumError, UnknownOutcomeError } from '../client/index.js';
 import { identityProblem, passIdentityOn } from '../platform/configuration/backup-identity-setting.js';
 import { KeyReader, KeyReaderFailure } from '../platform/restore/key-reader.js';
 import type { ReturnedRow } from '../platform/restore/key-reader.js';
@@ -121,7 +121,7 @@ class KeyRestore {
     const { timeoutMs } = this;
     const call = { method: 'POST', target, lines, field: 'some', timeoutMs } as const;
     try {
-      return await ask<Imported>(this.into, call);
+      return await ask<Imported>(this.into, call).catch(asRejectedBatch);
     } catch (error) {
       const { created, replaced } = this.total;
       if (created + replaced === 0 || dryRun || !(error instanceof KvorumError)) throw error;
@@ -149,6 +149,17 @@ class KeyRestore {
     say(`it has no key that begins with ${JSON.stringify(prefix)}: --at TIME takes an older backup`);
     return 'no';
   }
+}
+
+/**
+ * Rethrows an error of an import. A rejected import has an unknown outcome in general, but a worker validates
+ * a batch of this size completely before it writes.
+ */
+function asRejectedBatch(error: unknown): never {
+  if (!(error instanceof KvorumError) || error.code !== 'import-refused') throw error;
+  const [reason = ''] = error.message.split(' (400 import-refused)');
+  const facts = { code: error.code, applied: 'nothing', cause: error } as const;
+  throw new InvalidRequestError(`The cluster rejected a batch of keys: ${reason}`, facts);
 }
 
 function showProgress(done: number, partitions: number): void {

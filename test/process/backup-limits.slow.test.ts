@@ -4,6 +4,7 @@
  */
 import { randomBytes } from 'node:crypto';
 import { afterAll, beforeAll, describe, expect, it, jest } from '@jest/globals';
+import { exitCodes } from '../../cli/exit-codes.js';
 import { valueBytesMost } from '../../core/limits.js';
 import { largestValueOptions } from '../../platform/configuration/limit-settings.js';
 import { describeWith } from '../support/needs.js';
@@ -83,7 +84,7 @@ describeWith('bash')('a backup with non-default limits', () => {
       for (const command of commands) {
         const { code, output } = await host.attempt(`npx kvorum ${command} --endpoint ${cluster.url}`);
         expect(output).toContain(setting);
-        expect(code).not.toBe(0);
+        expect(code).toBe(exitCodes.usage.code);
       }
       expect(await cluster.contents()).toEqual(before);
     });
