@@ -158,8 +158,8 @@ class KeyRestore {
 function asRejectedBatch(error: unknown): never {
   if (!(error instanceof KvorumError) || error.code !== 'import-refused') throw error;
   const [reason = ''] = error.message.split(' (400 import-refused)');
-  const facts = { code: error.code, applied: 'nothing', cause: error } as const;
-  throw new InvalidRequestError(`The cluster rejected a batch of keys: ${reason}`, facts);
+  const context = { code: error.code, applied: 'nothing', cause: error } as const;
+  throw new InvalidRequestError(`The cluster rejected a batch of keys: ${reason}`, context);
 }
 
 function showProgress(done: number, partitions: number): void {

@@ -48,7 +48,7 @@ export class HostCluster {
     return `${this.ca === null ? 'http' : 'https'}://127.0.0.1:${this.port + 1}`;
   }
 
-  /** Retries while the cluster is overloaded or unavailable. @throws Error unless the response is successful */
+  /** Sends a request, and retries it on 429 and 503. @throws Error unless the response is successful */
   async request(method: string, target: string, body?: Uint8Array, headers: Record<string, string> = {}) {
     const what = `${method} ${target}`;
     const attempt = async () => {

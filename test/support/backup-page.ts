@@ -6,7 +6,7 @@ import type { CodeBlock } from './code-blocks.js';
  * - A name of a local procedure: run by that test in `test/process/backup-procedures.slow.test.ts`. Use
  *   `succeeds` for commands that only have to exit with 0 against a running cluster with backups.
  * - `kubernetes`: run by `test/cluster/scenarios/backup-procedures.ts`.
- * - `untested`: cannot be run. Its section must say so.
+ * - `untested`: cannot be run. Its section must be labeled as untested.
  * - `illustration`: not a procedure.
  */
 export type Coverage = LocalProcedure | 'kubernetes' | 'untested' | 'illustration';
@@ -84,7 +84,7 @@ export function blockText(id: BlockId): string {
   return classifiedBlocks().find((block) => block.id === id)?.commands ?? '';
 }
 
-/** Returns the first inline code span of the page that starts with `start`. @throws Error if there is none. */
+/** Returns the first inline code span that starts with `start`. @throws Error if there is none. */
 export function inlineCode(start: string): string {
   const prose = backupPage.replaceAll(/```.*?```/gs, '');
   const found = [...prose.matchAll(/`([^`\n]+)`/g)].find(([, code = '']) => code.startsWith(start));

@@ -8,7 +8,7 @@ export type FixtureKind = 'backup' | 'encrypted-backup' | 'data';
 /** Content type and base64 value by key; null for an absent key. */
 export type FixtureRows = Record<string, { type: string; value: string } | null>;
 
-/** What clients observed while a fixture was generated. `backup-0.2.0` has only `backup` and `end`. */
+/** The data and responses that clients observed. `backup-0.2.0` has only `backup` and `end`. */
 export interface FixtureRecord {
   /** The data at the latest full backup. */
   backup: FixtureRows;

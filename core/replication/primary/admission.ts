@@ -40,7 +40,10 @@ export function refusalOfWrite(
     return notApplied('overloaded', 'too many writes of this partition are in flight');
   }
   // A single write is always admitted: a transaction, such as a write with a TTL, can exceed a low limit.
-  if (leader.pending.length > 0 && leader.pendingBytes + operation.value.length > limits.uncommittedBytesMax) {
+  if (
+    leader.pending.length > 0 &&
+    leader.pendingBytes + operation.value.length > limits.uncommittedBytesMax
+  ) {
     return notApplied('overloaded', 'too many bytes of this partition are in flight');
   }
   const isLarge = operation.value.length >= largeBytesMin;

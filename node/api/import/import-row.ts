@@ -44,8 +44,8 @@ export function importRowIn(row: Fields, where: string, limits: Limits): ImportR
 }
 
 /**
- * Describes why `importRowIn` rejected a row, and identifies its key. The text does not state whether anything
- * was applied, because earlier rows may have been.
+ * Describes why `importRowIn` rejected a row, and identifies its key. The text does not state whether
+ * anything was applied, because earlier rows may have been.
  */
 export function rowProblem({ key }: Fields, error: KvorumError): string {
   const reason = error.detail.replace(/^Nothing was applied: /, '').replace(/\.$/, '');
