@@ -1,18 +1,23 @@
-/** Ports for a store that nobody calls by them: the usual ones may belong to another. */
+/** Chooses ports for the temporary cluster of a restore. The default ports may be in use. */
+import { randomInt } from 'node:crypto';
 import { portProblem } from './port-check.js';
 import type { PlannedPort } from './process-plan.js';
 
+/** Below the ephemeral ports of Linux. */
 const firstPort = 17_400;
-const portStep = 200;
+const lastPort = 32_000;
 const portTries = 20;
 
-/** The first `--port` with which all are free; the last that was tried if none is. */
+/**
+ * Returns a `--port` with which all ports are free, or the last candidate if none is. Candidates are random:
+ * the ports are bound only later, so concurrent restores would otherwise choose the same ones.
+ */
 export async function sparePort(
   host: string,
   portsWith: (port: number) => readonly PlannedPort[],
 ): Promise<number> {
-  const last = firstPort + portTries * portStep;
-  for (let port = firstPort; port < last; port += portStep)
-    if ((await portProblem(host, portsWith(port), 0)) === null) return port;
-  return last;
+  for (let tries = 1; ; tries += 1) {
+    const port = randomInt(firstPort, lastPort);
+    if (tries === portTries || (await portProblem(host, portsWith(port), 0)) === null) return port;
+  }
 }
