@@ -6,7 +6,9 @@ import path from 'node:path';
 import { createInterface } from 'node:readline';
 import { UnavailableError } from '../client/index.js';
 import type { Collection, Undone } from '../client/index.js';
+import { runningClusterId } from './backup-command.js';
 import { UsageError } from './exit-codes.js';
+import type { StoreOptions } from './store-options.js';
 
 export interface ArchivedVersion {
   version: string;
@@ -21,16 +23,27 @@ export interface ArchivedVersion {
 
 const program = path.resolve(import.meta.dirname, '../node/backup/history-program.js');
 
-/** The newest first, or only the wanted one. `place`: where the backups go. */
+export interface ArchiveOptions extends StoreOptions {
+  /** The cluster or timeline. Defaults to the running cluster, if the target has backups of it. */
+  store?: string;
+}
+
+/** Yields the versions of a key in the backup target `place`, newest first, or only the version `wanted`. */
 export async function* archivedVersions(
   place: string,
   key: string,
+  options: ArchiveOptions,
   wanted?: string,
 ): AsyncGenerator<ArchivedVersion, void, undefined> {
   // The package of the command line alone has no server.
   if (!existsSync(program))
     throw new UsageError('this package reads no backups: use the image, or a clone of the repository');
-  const words = [program, place, key, ...(wanted === undefined ? [] : [wanted])];
+  const store =
+    options.store === undefined
+      ? `--default-store=${await runningClusterId(options)}`
+      : `--store=${options.store}`;
+  const version = wanted === undefined ? [] : [`--version=${wanted}`];
+  const words = [program, `--from=${place}`, `--key=${key}`, store, ...version];
   const child = spawn(process.execPath, words, { stdio: ['ignore', 'pipe', 'inherit'] });
   const closed = once(child, 'close') as Promise<[code: number | null]>;
   try {

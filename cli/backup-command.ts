@@ -63,6 +63,14 @@ export async function usualPlace(controller: string): Promise<string | null> {
   return (await ask<{ target: string | null }>(controller + backupsPath)).target;
 }
 
+/** Returns the ID of the running cluster, or '' if its controller is unknown or does not respond. */
+export async function runningClusterId(options: ControllerOptions): Promise<string> {
+  const controller = await findController(options);
+  if (controller === null) return '';
+  const backups = await ask<{ clusterId?: string }>(controller + backupsPath).catch(() => null);
+  return backups?.clusterId ?? '';
+}
+
 /** The folder is one of this machine, as the store's processes see it. */
 async function begin(controller: string, to: string | undefined): Promise<Progress> {
   if (to === undefined) return ask<Progress>(controller + backupsPath, {});
@@ -137,6 +145,10 @@ export function isBackupPlace(name: string): boolean {
 export interface VerifyBackupOptions extends StoreOptions {
   all?: true;
   restore?: true;
+  store?: string;
+  backup?: string;
+  /** Milliseconds since 1970. */
+  at?: number;
   backupIdentity?: string;
 }
 
@@ -147,9 +159,20 @@ export async function verifyBackups(place: string, options: VerifyBackupOptions)
   const exposed = identityProblem();
   if (exposed !== '') throw new UsageError(exposed);
   passIdentityOn(options.backupIdentity ?? '');
-  const json = options.output === 'json' ? ['--json'] : [];
-  const flags = [...(options.all === true ? ['--all'] : []), ...json];
-  const words =
-    options.restore === true ? [testProgram, '--from', place, ...json] : [program, place, ...flags];
-  return (await runCommand([process.execPath, ...words], { environment: {} })).code;
+  const { store, backup, at, all, restore, output } = options;
+  const selection = Object.entries({
+    from: place,
+    store,
+    backup,
+    at: at === undefined ? at : new Date(at).toISOString(),
+  })
+    .filter(([, value]) => value !== undefined)
+    .map(([name, value]) => `--${name}=${value}`);
+  const run = async (...words: string[]) => {
+    const command = [process.execPath, ...words, ...selection, ...(output === 'json' ? ['--json'] : [])];
+    return (await runCommand(command, { environment: {} })).code;
+  };
+  if (all !== true) return run(restore === true ? testProgram : program);
+  const code = await run(program, '--all');
+  return code === 0 && restore === true ? run(testProgram) : code;
 }

@@ -2,15 +2,15 @@
 import { history as versionsOf, KvorumError, undo as takeBack } from '../client/index.js';
 import type { Undone } from '../client/index.js';
 import { archivedVersions, isOlder, putBack } from './archived-versions.js';
+import type { ArchiveOptions } from './archived-versions.js';
 import { UsageError } from './exit-codes.js';
 import type { Ending } from './exit-codes.js';
 import { writing } from './key-commands.js';
 import { say, writeData, writeJson } from './output.js';
 import { storeOf } from './store-options.js';
-import type { StoreOptions } from './store-options.js';
 import { argumentText } from './value-source.js';
 
-export interface HistoryCommandOptions extends StoreOptions {
+export interface HistoryCommandOptions extends ArchiveOptions {
   /** Where the backups of the store go: what it has forgotten is read there. */
   archive?: string;
 }
@@ -31,7 +31,9 @@ export async function history(key: string, options: HistoryCommandOptions): Prom
     if (options.output === 'json') await writeJson(row);
     else await writeData(`${row.version.padEnd(20)}  ${what}\n`);
   }
-  for await (const row of options.archive === undefined ? [] : archivedVersions(options.archive, checked)) {
+  for await (const row of options.archive === undefined
+    ? []
+    : archivedVersions(options.archive, checked, options)) {
     if (oldest !== '' && !isOlder(row.version, oldest)) continue;
     found += 1;
     const what = row.deleted ? 'deleted' : `${row.bytes} bytes`;
@@ -64,7 +66,7 @@ async function takeBackFrom(key: string, options: UndoCommandOptions): Promise<U
           '`kvorum history` lists with the same --archive',
       );
     const found = [];
-    for await (const version of archivedVersions(archive, key, to)) found.push(version);
+    for await (const version of archivedVersions(archive, key, options, to)) found.push(version);
     const [wanted] = found;
     if (wanted === undefined) throw error;
     return putBack((type) => storeOf(options, type), key, wanted);

@@ -25,6 +25,7 @@ const prefixText = 'what the keys begin with; without it all of them';
 const fileText = 'a file that `export` has written, or - for stdin';
 const identityText = 'with the private key, for backups that are encrypted';
 const archiveText = 'where backups go: what the store has forgotten is read there';
+const storeText = 'the cluster or timeline, if the backup target has several';
 const partialText = 'take rows without the last line of an export';
 const ttlUsualMs = 15_000;
 const claimUsualMs = 30_000;
@@ -59,11 +60,14 @@ export function addListCommands(program: Command, run: Run): void {
     );
   program
     .command('verify')
-    .description('say whether an export, or the newest backup of a folder, is whole')
+    .description('check that an export is complete, or that a restore from a backup target would succeed')
     .argument('<FILE>', `${fileText}; or what \`backup\` wrote into`)
     .option('--live', 'and whether the store holds all that is in the file')
     .option('--partial', partialText)
-    .option('--all', 'every backup that is there')
+    .option('--all', 'check every backup and the entire log archive')
+    .option('--store <ID>', storeText)
+    .option('--backup <NAME>', 'check this backup, such as 2026-12-18T03-17-02Z')
+    .option('--at <TIME>', 'check the recovery point of this time (default: the latest)', timeAt)
     .option('--restore', 'and restores it into a store for this alone, which is thrown away')
     .option('--backup-identity <FILE>', identityText)
     .action((file: string, _options, command: Command) =>
@@ -104,7 +108,7 @@ export function addBackupCommands(program: Command, run: Run): void {
       timeAt,
     )
     .option('--backup <NAME>', 'name of the backup, such as 2026-12-18T03-17-02Z')
-    .option('--store <ID>', 'the cluster whose backup it is, where there are those of several')
+    .option('--store <ID>', storeText)
     .option('--backup-identity <FILE>', identityText)
     .addHelpText('after', newStoreText)
     .action((prefix: string | undefined, _options, command: Command) =>
@@ -136,6 +140,7 @@ export function addHistoryCommands(program: Command, run: Run): void {
     .description('list the versions that a key had, the newest first')
     .argument('<KEY>', 'the key')
     .option('--archive <TARGET>', archiveText)
+    .option('--store <ID>', storeText)
     .action((key: string, _options, command: Command) =>
       run(false, () => history(key, command.optsWithGlobals<HistoryCommandOptions>())),
     );
@@ -145,6 +150,7 @@ export function addHistoryCommands(program: Command, run: Run): void {
     .argument('<KEY>', 'the key')
     .option('--to <VERSION>', 'back to this version, as `history` tells it')
     .option('--archive <TARGET>', archiveText)
+    .option('--store <ID>', storeText)
     .action((key: string, _options, command: Command) =>
       run(true, () => undo(key, command.optsWithGlobals<UndoCommandOptions>())),
     );

@@ -10,9 +10,9 @@ import { ask, storeOf as partsOf } from '../client/json-call.js';
 import { InvalidRequestError, KvorumError, UnknownOutcomeError } from '../client/index.js';
 import { identityProblem, passIdentityOn } from '../platform/configuration/backup-identity-setting.js';
 import { KeyReader, KeyReaderFailure } from '../platform/restore/key-reader.js';
-import type { ReturnedRow } from '../platform/restore/key-reader.js';
+import type { KeyPart, ReturnedRow } from '../platform/restore/key-reader.js';
 import { restoredTexts } from '../platform/restore/restored-text.js';
-import { usualPlace } from './backup-command.js';
+import { runningClusterId, usualPlace } from './backup-command.js';
 import { findController, isLoopback } from './controller-place.js';
 import { UsageError } from './exit-codes.js';
 import type { Ending } from './exit-codes.js';
@@ -98,11 +98,15 @@ class KeyRestore {
   async run(prefix: string, target: string): Promise<Ending> {
     const { at: atMs = null, backup = '', store = '', output } = this.options;
     const wanted = { target, store, backup, atMs, prefix, from: 0, workFolder: tmpdir() };
-    const { id, instantMs, partitions } = await this.reader.begin(wanted);
+    const defaultStore = store === '' ? await runningClusterId(this.options) : '';
+    const found = await this.reader.begin({ ...wanted, defaultStore, checksFirst: true });
+    const { id, clusterId, instantMs, partitions } = found;
     const instant = instantMs === null ? null : new Date(instantMs).toISOString();
     this.timeoutMs = await longPatience(this.options);
-    say(`from the backup ${id}: ${instant === null ? 'of no one instant' : `the store at ${instant}`}`);
-    for (let part = await this.reader.next(); part !== null; part = await this.reader.next()) {
+    say(
+      `from the backup ${id}: ${instant === null ? 'of no one instant' : `the store at ${instant}`} (cluster ${clusterId})`,
+    );
+    for (let part = await this.next(); part !== null; part = await this.next()) {
       this.total.ended += part.ended;
       const begunAt = performance.now();
       if (part.rows.length > 0) this.add(await this.send(part.rows));
@@ -114,6 +118,22 @@ class KeyRestore {
     return this.tell(prefix);
   }
 
+  private async next(): Promise<KeyPart | null> {
+    try {
+      return await this.reader.next();
+    } catch (error) {
+      throw error instanceof KeyReaderFailure ? this.interrupted(error, 'archive-unreadable') : error;
+    }
+  }
+
+  /** Returns the error to report for a failure, which states whether keys were already written. */
+  private interrupted(error: Error, code: string): Error {
+    const written = this.total.created + this.total.replaced;
+    if (written === 0 || this.options.dryRun === true) return error;
+    const message = `${written} keys were restored; run the same command to resume after fixing this error in the next batch: ${error.message}`;
+    return new UnknownOutcomeError(message, { code, applied: 'unknown', cause: error });
+  }
+
   private async send(rows: readonly ReturnedRow[]): Promise<Imported> {
     const { existing, dryRun = false } = this.options;
     const target = `/v1/import?partial=true&existing=${existing}&dryRun=${dryRun}`;
@@ -123,10 +143,7 @@ class KeyRestore {
     try {
       return await ask<Imported>(this.into, call).catch(asRejectedBatch);
     } catch (error) {
-      const { created, replaced } = this.total;
-      if (created + replaced === 0 || dryRun || !(error instanceof KvorumError)) throw error;
-      const message = `${created + replaced} keys were restored; run the same command to resume after fixing this error in the next batch: ${error.message}`;
-      throw new UnknownOutcomeError(message, { code: error.code, applied: 'unknown', cause: error });
+      throw error instanceof KvorumError ? this.interrupted(error, error.code) : error;
     }
   }
 

@@ -27,7 +27,7 @@ export const restoreSettings = {
     expected: 'a time with its zone, such as 2026-12-18T14:03:00Z',
   }),
   store: text({
-    description: 'the cluster whose backup it is, where there are those of several',
+    description: 'the cluster or timeline to restore, if the target has several',
     default: '',
     placeholder: 'ID',
   }),

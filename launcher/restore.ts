@@ -6,7 +6,7 @@
 import { spawnSync } from 'node:child_process';
 import { mkdirSync } from 'node:fs';
 import path from 'node:path';
-import { failureIn } from '../core/backup/restore-message.js';
+import { failureIn, permanentFailureIn } from '../core/backup/restore-message.js';
 import { parseTarget } from '../core/backup/target-spec.js';
 import { formatWanted } from '../core/backup/wanted-restore.js';
 import { passIdentityOn } from '../platform/configuration/backup-identity-setting.js';
@@ -96,11 +96,15 @@ function progress(): Display {
       if (view === null || isEnding) return;
       if (view.isUsable) return void end(0, doneText());
       const { awaited } = view;
-      // Two can take turns for as long as it lasts.
-      if (!told.has(awaited)) process.stdout.write(`waiting for ${awaited}\n`);
+      const permanent = permanentFailureIn(awaited);
+      if (permanent !== null) return void end(failureExitCode, `Nothing was restored: ${permanent}`);
+      // Each retry clears the failure and repeats earlier states, so only a new state counts as progress.
+      const isNew = !told.has(awaited);
+      if (isNew) process.stdout.write(`waiting for ${awaited}\n`);
       told.add(awaited);
       const failure = failureIn(awaited);
-      failingSince = failure === null ? Infinity : Math.min(failingSince, performance.now());
+      if (failure !== null) failingSince = Math.min(failingSince, performance.now());
+      else if (isNew) failingSince = Infinity;
       if (failure !== null && performance.now() - failingSince >= patienceMs)
         void end(failureExitCode, `Nothing was restored: ${failure}`);
     },

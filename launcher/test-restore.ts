@@ -6,16 +6,17 @@
  */
 import { spawn } from 'node:child_process';
 import type { ChildProcess } from 'node:child_process';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { largestValueOptions } from '../platform/configuration/limit-settings.js';
 import { flag, text } from '../platform/configuration/setting.js';
 import { readableJson } from '../platform/http/readable-json.js';
+import { privateFolder } from '../platform/private-folder.js';
 import { readSettings, stopOnHangUp } from '../platform/program.js';
 import { KeyReader, KeyReaderFailure } from '../platform/restore/key-reader.js';
-import type { FoundSource, KeyPart } from '../platform/restore/key-reader.js';
+import type { FoundSource, KeyPart, KeyReaderTask } from '../platform/restore/key-reader.js';
 import { readClusterView } from './cluster-view.js';
 import { peerPortDistance } from './config.js';
 import { restoreSettings } from './restore-settings.js';
@@ -32,6 +33,7 @@ const settings = {
   from: restoreSettings.from,
   backup: restoreSettings.backup,
   store: restoreSettings.store,
+  at: restoreSettings.at,
   scratch: text({
     description: 'where a folder is made for the store, which is removed in the end',
     default: tmpdir(),
@@ -53,20 +55,29 @@ const linesKept = 2_000;
 const { values } = readSettings(program, settings, ({ from }) =>
   from === '' ? ['--from must say where the backups are'] : [],
 );
-const folder = mkdtempSync(path.join(values.scratch, 'kvorum-test-'));
+const folder = privateFolder(values.scratch, 'kvorum-test-', []);
 const dataDir = path.join(folder, 'store');
 const reader = new KeyReader(path.resolve(import.meta.dirname, '../node/restore/key-reader.js'));
 let child: ChildProcess | null = null;
 for (const signal of ['SIGINT', 'SIGTERM'] as const) process.on(signal, () => void end(exitCodes.untried));
 stopOnHangUp(() => void end(exitCodes.untried));
 
+let { backup } = values;
 try {
   const begunAt = performance.now();
-  const place = values.from.startsWith('{') ? await copied() : values.from;
+  const wanted = {
+    store: values.store,
+    backup: values.backup,
+    atMs: values.at === '' ? null : Date.parse(values.at),
+  };
+  const isCopied = values.from.startsWith('{');
+  const place = isCopied ? await copied(wanted) : values.from;
   const found = await reader.begin({
-    ...{ target: place, store: values.store, backup: values.backup, atMs: null },
-    ...{ prefix: '', from: 0, workFolder: folder },
+    // A copy contains only the selected point. Its latest point is therefore the right one.
+    ...(isCopied ? { ...wanted, backup: wanted.atMs === null ? wanted.backup : '', atMs: null } : wanted),
+    ...{ target: place, isFullRestore: true, prefix: '', from: 0, workFolder: folder },
   });
+  backup = found.id;
   const keys = await tryRestore(place, found);
   const seconds = Math.round((performance.now() - begunAt) / 1_000);
   const instant = found.instantMs === null ? null : new Date(found.instantMs).toISOString();
@@ -74,26 +85,35 @@ try {
   await end(exitCodes.good);
 } catch (error) {
   const isBad = error instanceof NotRestored || (error instanceof KeyReaderFailure && !error.mayPass);
-  tell({ backup: values.backup, instant: null, keys: 0, seconds: 0, reason: (error as Error).message });
+  tell({ backup, instant: null, keys: 0, seconds: 0, reason: (error as Error).message });
   await end(isBad ? exitCodes.bad : exitCodes.untried);
 }
 
-/** A volume of Kubernetes: other programs than this read folders. Answers which. */
-async function copied(): Promise<string> {
+/**
+ * Copies the recovery point out of a Kubernetes volume, which the restore cannot read. Returns the
+ * directory.
+ */
+async function copied({
+  store,
+  backup,
+  atMs,
+}: Pick<KeyReaderTask, 'store' | 'backup' | 'atMs'>): Promise<string> {
   const place = path.join(folder, 'copied');
   const program = path.resolve(import.meta.dirname, '../node/backup/copy-program.js');
-  const copying = run(program, [values.from, values.store, values.backup, place], process.env);
-  const { code, said } = await copying.ended;
-  if (code !== 0) throw new Error(said.trim());
+  const wanted = JSON.stringify({ store, backup, at: atMs ?? undefined });
+  const { code, said } = await run(program, [values.from, wanted, place], process.env).ended;
+  if (code !== 0) throw new (code === exitCodes.bad ? NotRestored : Error)(said.trim());
   return place;
 }
 
-/** Answers how many keys were compared. */
-async function tryRestore(from: string, { id, clusterId }: FoundSource): Promise<number> {
-  const chosen = ['--from', from, '--backup', id, '--store', clusterId];
+/** Restores the point that the reader has opened, and returns the number of keys that were compared. */
+async function tryRestore(from: string, { folder: backup, hasLog, instantMs }: FoundSource): Promise<number> {
+  // Pinned, because a running cluster keeps adding recovery points.
+  const at = hasLog ? ['--at', new Date(instantMs ?? 0).toISOString()] : [];
+  const chosen = ['--from', from, '--backup', backup, ...at];
   const restoring = run('restore.js', [...chosen, '--data-dir', dataDir, '--workers', '1']);
   const { code, said } = await restoring.ended;
-  if (code !== 0) throw new NotRestored(said.trim().split('\n').at(-1) ?? `the restore ended with ${code}`);
+  if (code !== 0) throw new NotRestored(restoreError(said) ?? `the restore exited with code ${code}`);
   const port = await sparePort(host, (first) =>
     [first, first + 1, first + 1 + peerPortDistance].map((one) => ({ port: one, use: 'the test' })),
   );
@@ -110,6 +130,13 @@ async function tryRestore(from: string, { id, clusterId }: FoundSource): Promise
     keys += await compare(url, part);
   await writeAndRead(url);
   return keys;
+}
+
+/** Extracts the error from the output of `restore.js`. */
+function restoreError(output: string): string | undefined {
+  const lines = output.trim().split('\n');
+  const reason = lines.findLast((line) => /^(kvorum-restore: (?!warning)|Nothing was restored: )/.test(line));
+  return reason?.replace(/^[^:]+: /, '') ?? lines.at(-1);
 }
 
 /** Keys that end by themselves may have ended since. */
@@ -183,6 +210,5 @@ async function end(code: number): Promise<never> {
     child.kill('SIGTERM');
     await closed;
   }
-  rmSync(folder, { recursive: true, force: true });
   process.exit(code);
 }

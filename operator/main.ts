@@ -155,7 +155,7 @@ async function runLocally(
     measurements,
     now: () => clock.now(),
   });
-  const backups = backupsOf(controller, values, timers, measurements);
+  const backups = { clusterId, ...backupsOf(controller, values, timers, measurements) };
   const source = { ...sourceOf(controller, links), backup: seen.backup };
   const shown = { source, viewers: page.viewers, doors: values, backups };
   const server = createStatusServer({ id, metrics, logger, ...shown });

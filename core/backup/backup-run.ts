@@ -13,7 +13,7 @@ import { highestCount } from '../ring/epoch-values.js';
 import { holds } from '../rules.js';
 import { reasonText } from './backup-message.js';
 import type { BackupOrder, BackupReport, BackupReportOf } from './backup-message.js';
-import { bytesOf, manifestFormat } from './manifest.js';
+import { bytesOf, encodeManifest, manifestFormat } from './manifest.js';
 import type { BackupFile, Manifest } from './manifest.js';
 import type { Mark, MarkedPosition } from './mark.js';
 import { candidatesFor, shareOut } from './sources.js';
@@ -246,8 +246,7 @@ export class BackupRun {
     this.phase = 'Checking';
     this.publisher = publisher;
     this.manifest = this.manifestOf(wallMs, facts);
-    const text = JSON.stringify(this.manifest, null, 1);
-    const manifest = Uint8Array.from(text, (character) => character.charCodeAt(0));
+    const manifest = encodeManifest(this.manifest);
     this.send(publisher, { type: 'publish', run, target, folder, id, manifest });
   }
 

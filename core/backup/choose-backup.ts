@@ -1,93 +1,236 @@
-/** Which of the backups in a target is meant. What is unclear is asked, not guessed. */
+/**
+ * Selection of the recovery point for verify, restore and archived history.
+ *
+ * Selection never guesses between clusters or forked timelines, and never settles for an older point if the
+ * target shows that a newer one was written.
+ */
 import { newestFormat } from '../ring/ring-record.js';
 import type { Manifest } from './manifest.js';
-import { lifeOf } from './restorable.js';
+import { instantAt, lastBefore, restorableRanges } from './restorable.js';
+import type { Instant, LogStretch, RestorableRange } from './restorable.js';
+import { forkAt, isSelected, periodOf } from './timelines.js';
+import type { Timeline } from './timelines.js';
 import type { WantedRestore } from './wanted-restore.js';
 
 export interface StoredBackup {
-  /** Within the target. */
+  /** The directory within the target, or '.' for the target itself. */
   folder: string;
   manifest: Manifest;
 }
 
-type Chosen = StoredBackup | { refused: string };
-
-type Wanted = Pick<WantedRestore, 'store' | 'backup'>;
-
-/** `found`: the newest first. `unreadable`: folders whose manifest is damaged, or of a later release. */
-export function chooseBackup(
-  found: readonly StoredBackup[],
-  wanted: Wanted,
-  unreadable: readonly string[] = [],
-): Chosen {
-  const chosen = choose(found, wanted);
-  if ('refused' in chosen) return chosen;
-  const { id, release, dataFormat } = chosen.manifest;
-  if (dataFormat > newestFormat)
-    return {
-      refused: `${id} has data of release ${release}, which this one cannot read: restore with that.`,
-    };
-  const newer = wanted.backup === '' ? newerThan(chosen, unreadable) : undefined;
-  if (newer === undefined) return chosen;
-  return {
-    refused: `The manifest of ${newer} cannot be read, and it is the newest: ask for ${id} by its name, or for another.`,
-  };
+export interface WantedInstant extends Pick<WantedRestore, 'store' | 'backup' | 'at'> {
+  /** The cluster to use if `store` is empty and the target has backups of this cluster. */
+  defaultStore?: string;
+  /**
+   * Applies the rules of a prefix restore. Without `at`, it selects the newest backup without the log, since
+   * the log contains the change that is to be undone. With `at`, it accepts a time outside the recovery
+   * ranges.
+   */
+  isPrefixRestore?: boolean;
 }
 
-/** One of the same store: names are times. */
-function newerThan({ folder, manifest }: StoredBackup, others: readonly string[]): string | undefined {
-  const [store] = folder.split('/');
-  return others.find(
-    (other) => other.split('/')[0] === store && (other.split('/').at(-1) ?? '') > manifest.id,
+/** The timelines that a request refers to. */
+export interface Scope {
+  timelines: Timeline[];
+  /** The backup that the request names, if any. */
+  named?: StoredBackup;
+}
+
+export interface Refusal {
+  /**
+   * `empty`: no matching backup exists. `request`: the user must choose differently. `damage`: data is lost.
+   */
+  kind: 'empty' | 'request' | 'damage';
+  refused: string;
+}
+
+/** Formats milliseconds since 1970 for messages. */
+export type TimeFormat = (wallMs: number) => string;
+
+const rangesShownMax = 10;
+
+/** Narrows the timelines of a target to one history of one cluster. */
+export function chooseScope(
+  all: readonly Timeline[],
+  wanted: WantedInstant,
+  time: TimeFormat,
+): Scope | Refusal {
+  const { store, backup, at = Infinity, defaultStore } = wanted;
+  const selected = all.filter((timeline) => isSelected(timeline, store));
+  const matching = backup === '' ? selected : selected.filter((timeline) => hasBackup(timeline, backup));
+  if (matching.length === 0) return { kind: 'empty', refused: nothingText(all, selected, wanted) };
+  const own = matching.filter(({ clusterId }) => clusterId === defaultStore);
+  const useDefault =
+    store === '' && own.some(({ backups, unreadable }) => backups.length + unreadable.length > 0);
+  const timelines = useDefault
+    ? matching.filter((timeline) => isSelected(timeline, defaultStore ?? ''))
+    : matching;
+  if (backup !== '') return namedScope(timelines, backup);
+  const clusters = clustersOf(timelines);
+  if (clusters.length > 1) {
+    const list = clusters.map((id) => {
+      const periods = timelines.filter(({ clusterId }) => clusterId === id).map(periodOf);
+      const lastMs = Math.max(0, ...periods.map(({ toMs }) => toMs));
+      return `${id} (last written ${time(lastMs)})`;
+    });
+    const refused = `The target has backups of ${clusters.length} clusters. Select one with --store: ${list.join(', ')}.`;
+    return { kind: 'request', refused };
+  }
+  const fork = forkAt(timelines, at).map((timeline) => {
+    const { fromMs, toMs } = periodOf(timeline);
+    return `${timeline.id} (${time(fromMs)} to ${time(toMs)})`;
+  });
+  if (fork.length === 0) return { timelines };
+  const problem = `${fork.length} copies of cluster ${clusters.join()} were backed up at the same time.`;
+  return { kind: 'request', refused: `${problem} Select a timeline with --store: ${fork.join(', ')}.` };
+}
+
+/** Returns the IDs of the clusters that these timelines belong to, sorted. */
+export function clustersOf(timelines: readonly Timeline[]): string[] {
+  return [...new Set(timelines.map(({ clusterId }) => clusterId))].filter((id) => id !== '').sort();
+}
+
+function nothingText(all: readonly Timeline[], selected: readonly Timeline[], wanted: WantedInstant): string {
+  const which = `${wanted.backup === '' ? '' : ` ${wanted.backup}`}${wanted.store === '' ? '' : ` of ${wanted.store}`}`;
+  const [newest] = backupsOf(selected);
+  if (newest !== undefined)
+    return `There is no finished backup${which}; the newest is ${newest.manifest.id}.`;
+  const others = all.length === 0 ? '' : ` The target has backups of ${clustersOf(all).join(', ')}.`;
+  return `There is no finished backup${which}.${others}`;
+}
+
+function hasBackup({ backups, unreadable }: Timeline, name: string): boolean {
+  return (
+    backups.some((backup) => isNamed(backup, name)) ||
+    unreadable.some(({ folder }) => folder === name || folder.endsWith(`/${name}`))
   );
 }
 
-function choose(found: readonly StoredBackup[], { store, backup }: Wanted): Chosen {
-  const own = found.filter(({ manifest }) => store === '' || manifest.clusterId === store);
-  if (own.length === 0) {
-    const whose = store === '' ? '' : ` of ${store}`;
-    return { refused: `There is no finished backup${whose}.` };
+/** Returns whether `name` is the ID or the directory of the backup. */
+export function isNamed({ folder, manifest }: StoredBackup, name: string): boolean {
+  return manifest.id === name || folder === name;
+}
+
+/** Backup IDs are times, so clusters with the same schedule have backups with the same ID. */
+function namedScope(timelines: Timeline[], name: string): Scope | Refusal {
+  const [named, ...others] = backupsOf(timelines).filter((backup) => isNamed(backup, name));
+  if (others.length === 0 && timelines.length === 1)
+    return named === undefined ? { timelines } : { timelines, named };
+  const folders = timelines
+    .flatMap(({ backups, unreadable }) => [
+      ...backups.filter((backup) => isNamed(backup, name)),
+      ...unreadable.filter(({ folder }) => folder.endsWith(name)),
+    ])
+    .map(({ folder }) => folder);
+  const refused = `Several backups are named ${name}. Select one with --backup: ${folders.join(', ')}.`;
+  return { kind: 'request', refused };
+}
+
+/** Returns the readable backups of these timelines, newest first. */
+export function backupsOf(timelines: readonly Timeline[]): StoredBackup[] {
+  return timelines
+    .flatMap(({ backups }) => backups)
+    .sort((a, b) => b.manifest.begunAtMs - a.manifest.begunAtMs);
+}
+
+/** Returns the recovery point that a backup provides without the log. */
+export function instantOfBackup(backup: StoredBackup): Instant {
+  const { mark, endedAtMs } = backup.manifest;
+  return { backup, mark: null, wallMs: mark?.wallMs ?? endedAtMs };
+}
+
+/** Returns whether {@link choosePoint} consults the log archive for this request. */
+export function usesLog({ backup, at, isPrefixRestore = false }: WantedInstant): boolean {
+  return at !== undefined || (backup === '' && !isPrefixRestore);
+}
+
+/**
+ * Selects a recovery point by its metadata. It does not check that the data files are intact.
+ *
+ * @param stretches - The contiguous log ranges of the timelines in `scope`.
+ */
+export function choosePoint(
+  scope: Scope,
+  stretches: readonly LogStretch[],
+  wanted: WantedInstant,
+  time: TimeFormat,
+): Instant | Refusal {
+  const { at = Infinity, isPrefixRestore = false } = wanted;
+  const { timelines, named } = scope;
+  if (wanted.backup !== '' && named === undefined) {
+    const unreadable = timelines.flatMap((timeline) => timeline.unreadable);
+    return damage(unreadable.find(({ folder }) => folder.endsWith(wanted.backup))?.reason ?? '');
   }
-  if (backup !== '') return chooseNamed(own, backup);
-  const newestOf = new Map([...own].reverse().map(({ manifest }) => [manifest.clusterId, manifest.id]));
-  if (newestOf.size > 1) {
-    const stores = [...newestOf].map(([id, newest]) => `${id} (newest ${newest})`).sort();
-    return {
-      refused: `There are backups of ${stores.length} stores, and it was not said which: ${stores.join(', ')}.`,
-    };
-  }
-  // One that shows no instant is taken only by its name.
-  const whole = own.filter(({ manifest }) => manifest.outcome === 'good');
-  const [newest] = whole;
-  if (newest === undefined)
-    return { refused: `No backup is whole; ${own[0]?.manifest.id} has to be asked for by its name.` };
-  const other = whole.find(
-    (backup) => lifeOf(backup.folder) !== lifeOf(newest.folder) && areBeside(whole, backup, newest),
-  );
-  if (other === undefined) return newest;
+  if (named !== undefined && at === Infinity) return supported(instantOfBackup(named));
+  const backups = named === undefined ? backupsOf(timelines) : [named];
+  const before = lastBefore(backups, stretches, at);
+  const skipped =
+    (named === undefined ? skippedBackup(timelines, before, at) : null) ??
+    (usesLog(wanted) ? skippedMark(timelines, before, at) : null);
+  const isExact = at < Infinity && !isPrefixRestore;
+  const instant = isExact ? instantAt(backups, stretches, at) : before;
+  if (instant !== null) return skipped === null ? supported(instant) : damage(skipped);
+  if (at === Infinity) return skipped === null ? onlyPartial(backups) : damage(skipped);
+  const problem = isExact
+    ? `${time(at)} cannot be restored.`
+    : `Nothing to restore: no backup is as old as ${time(at)}.`;
+  const ranges = `Recovery points (not verified): ${rangesText(restorableRanges(backups, stretches), time)}`;
+  if (before === null || skipped === null) return { kind: 'request', refused: `${problem} ${ranges}` };
+  return damage(`${problem} ${skipped}`);
+}
+
+const damage = (refused: string): Refusal => ({ kind: 'damage', refused });
+
+function onlyPartial([newest]: readonly StoredBackup[]): Refusal {
+  const hint = newest === undefined ? '' : ` Select the partial one with --backup ${newest.manifest.id}.`;
+  return { kind: 'request', refused: `There is no complete backup.${hint}` };
+}
+
+function supported(instant: Instant): Instant | Refusal {
+  const { id, release, dataFormat } = instant.backup.manifest;
+  if (dataFormat <= newestFormat) return instant;
   return {
-    refused: `Two copies of ${newest.manifest.clusterId} were backed up at the same time, and it was not said which: name ${newest.folder} or ${other.folder}.`,
+    kind: 'request',
+    refused: `Backup ${id} has a newer data format. Restore it with release ${release}.`,
   };
 }
 
-/** One life follows another; where each has a backup that is newer than one of the other, both went on. */
-function areBeside(all: readonly StoredBackup[], one: StoredBackup, other: StoredBackup): boolean {
-  const idsOf = (backup: StoredBackup) =>
-    all.filter((known) => lifeOf(known.folder) === lifeOf(backup.folder)).map(({ manifest }) => manifest.id);
-  const [ids, others] = [idsOf(one), idsOf(other)];
-  const isNewer = (newest = '', oldest = '') => newest > oldest;
-  return isNewer(ids[0], others.at(-1)) && isNewer(others[0], ids.at(-1));
+/**
+ * Describes an unreadable backup that may be closer to `atMs` than the base of `instant`, if there is one.
+ */
+function skippedBackup(timelines: readonly Timeline[], instant: Instant | null, atMs: number): string | null {
+  if (instant?.wallMs === atMs) return null;
+  // Directory names have a resolution of one second.
+  const afterMs = (instant?.backup.manifest.begunAtMs ?? -Infinity) - 1_000;
+  const skipped = timelines
+    .flatMap(({ unreadable }) => unreadable)
+    .find(({ begunAtMs }) => begunAtMs === null || (begunAtMs > afterMs && begunAtMs <= atMs));
+  return skipped?.reason ?? null;
 }
 
-/** Names are times: stores that are backed up by one schedule have backups of the same name. */
-function chooseNamed(own: readonly StoredBackup[], backup: string): Chosen {
-  const named = own.filter(({ folder, manifest }) => manifest.id === backup || folder === backup);
-  const [only, ...others] = named;
-  if (only === undefined)
-    return { refused: `There is no finished backup ${backup}; the newest is ${own[0]?.manifest.id}.` };
-  if (others.length === 0) return only;
-  const folders = named.map(({ folder }) => folder).join(', ');
-  return {
-    refused: `There are ${named.length} backups ${backup}: name one by its whole folder, of ${folders}.`,
-  };
+/** Describes a mark that was written between `instant` and `atMs` and cannot be used, if there is one. */
+function skippedMark(timelines: readonly Timeline[], instant: Instant | null, atMs: number): string | null {
+  const reachedMs = instant?.wallMs ?? -Infinity;
+  if (reachedMs === atMs) return null;
+  for (const { marks } of timelines) {
+    const index = marks.findLastIndex(({ wallMs }) => wallMs <= atMs);
+    const [mark, next] = [marks[index], marks[index + 1]];
+    if (mark === undefined) continue;
+    if (mark.wallMs > reachedMs)
+      return `The mark ${mark.name} is missing, is corrupt, or cannot be reached from a backup.`;
+    if (next !== undefined && next.number > mark.number + 1)
+      return `The mark that follows ${mark.name} is missing.`;
+  }
+  return null;
+}
+
+/** Formats the newest recovery ranges for a message, with a final period. */
+export function rangesText(ranges: readonly RestorableRange[], time: TimeFormat): string {
+  if (ranges.length === 0) return 'none.';
+  const newest = ranges
+    .slice(-rangesShownMax)
+    .map(({ fromMs, toMs }) =>
+      fromMs === toMs ? time(toMs) : `from ${time(fromMs)} to ${time(toMs)}`,
+    );
+  return `${newest.join('; ')}.`;
 }

@@ -18,7 +18,7 @@ import type { MarkTaker } from './backup-run.js';
 import { LogAssignment } from './log-assignment.js';
 import { LoggedPositions } from './logged-positions.js';
 import type { MarkDraft } from './logged-positions.js';
-import { logMarkFormat } from './log-mark.js';
+import { encodeLogMark, logMarkFormat } from './log-mark.js';
 import type { LogMark } from './log-mark.js';
 import type { LogOrder, LogReport, LogReportOf, NewestMark } from './log-message.js';
 import type { Mark } from './mark.js';
@@ -269,7 +269,7 @@ export class LogArchive {
     step.worker = worker;
     step.askAt = now + silenceMs;
     const { number, first, wallMs } = step.mark;
-    const content = Uint8Array.from(JSON.stringify(step.mark), (character) => character.charCodeAt(0));
+    const content = encodeLogMark(step.mark, this.options.folder);
     const order = { ...this.place, number, wallMs, content };
     if (!isAble(writer.runId, 'rpo')) return this.send(worker, { type: 'mark', ...order });
     this.send(worker, { type: 'checkedMark', ...order, continues: first < number, base: this.baseId });

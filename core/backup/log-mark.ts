@@ -7,18 +7,10 @@
  * and this one no entry is missing, and the files of all of them together have them.
  */
 import { holds } from '../rules.js';
-import {
-  BadManifest,
-  hasFields,
-  isCount,
-  isListOf,
-  isNumber,
-  isPartition,
-  isText,
-  wrongField,
-} from './manifest.js';
+import { isPartition } from './manifest.js';
 import type { BackupFile, Manifest } from './manifest.js';
-import { isSafePath } from './names.js';
+import { encodeMetadata, hasFields, isCount, isListOf, isText, isTime, parseMetadata } from './metadata.js';
+import { isSafePath, storeFolder } from './names.js';
 
 /** Its name is relative to the folder of the log. `partitions`: whose entries it has. */
 export type LoggedFile = Pick<BackupFile, 'name' | 'bytes' | 'sha256' | 'rows' | 'partitions'>;
@@ -50,6 +42,8 @@ export interface LogMark {
   partitions: LoggedPosition[];
   /** Written since the mark before. */
   files: LoggedFile[];
+  /** The timeline directory that the mark was written to. Marks without a checksum do not have it. */
+  timeline?: string;
 }
 
 export const logMarkFormat = 1;
@@ -66,32 +60,40 @@ const checks = {
   release: isText,
   number: isCount,
   first: isCount,
-  sinceMs: isNumber,
+  sinceMs: isTime,
   fromEpoch: isCount,
   branch: isCount,
-  wallMs: isNumber,
+  wallMs: isTime,
   dataFormat: isCount,
   highestEpoch: isCount,
   partitions: isListOf((place) => isListOf(isCount)(place) && (place as unknown[]).length === 3),
   files: isListOf(isFile),
+  timeline: (timeline: unknown) => timeline === undefined || isText(timeline),
 };
 
-/** @throws BadManifest */
+const schema = {
+  subject: 'The mark',
+  format: logMarkFormat,
+  checks,
+  uncheckedMembers: [
+    ...['format', 'release', 'number', 'first', 'sinceMs', 'fromEpoch', 'branch', 'wallMs', 'dataFormat'],
+    ...['highestEpoch', 'partitions', 'files'],
+  ],
+};
+
+/** Returns the content of a mark file in the directory `timeline`, including its checksum. */
+export function encodeLogMark(mark: LogMark, timeline: string): Uint8Array {
+  return encodeMetadata({ ...mark, timeline });
+}
+
+/** Parses a mark file. @throws BadManifest if it is corrupt or has an unsupported format. */
 export function parseLogMark(text: string): LogMark {
-  let value: unknown;
-  try {
-    value = JSON.parse(text);
-  } catch {
-    throw new BadManifest('A mark of the log is no JSON: it was cut short, or is of something else.');
-  }
-  const { format } = (value ?? {}) as Record<string, unknown>;
-  if (format !== logMarkFormat)
-    throw new BadManifest(
-      `A mark of the log has format ${String(format)}, and this release reads ${logMarkFormat}.`,
-    );
-  const wrong = wrongField(value, checks);
-  if (wrong !== null) throw new BadManifest(`A mark of the log is damaged: ${wrong} is not as it should be.`);
-  return value as LogMark;
+  return parseMetadata(text, schema) as LogMark;
+}
+
+/** Returns false if the mark was written by another cluster or timeline than the backup. */
+export function isOfTimeline({ timeline }: LogMark, { clusterId, life }: Manifest): boolean {
+  return timeline === undefined || `${timeline}-`.startsWith(`${storeFolder(clusterId, life, '')}-`);
 }
 
 type Reached = Pick<Manifest, 'outcome' | 'partitionCount' | 'highestEpoch' | 'partitions'>;

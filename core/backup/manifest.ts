@@ -3,7 +3,11 @@
  * where they should, so a backup without one is none.
  */
 import type { MarkedPosition } from './mark.js';
+import { encodeMetadata, hasFields, isCount, isListOf, isText, isTime, parseMetadata } from './metadata.js';
+import type { Check } from './metadata.js';
 import { isSafePath } from './names.js';
+
+export { BadManifest } from './metadata.js';
 
 export interface BackupFile {
   /** Relative to the backup's own folder. */
@@ -51,39 +55,14 @@ export interface Manifest {
   recipients?: readonly string[];
 }
 
-/** What is wrong with a manifest, as a sentence. */
-export class BadManifest extends Error {
-  override readonly name = 'BadManifest';
-}
-
 export const manifestFormat = 1;
 const partitionsMax = 65_536;
 
-type Fields = Record<string, unknown>;
-export type Check = (value: unknown) => boolean;
-
-export const isText: Check = (value) => typeof value === 'string';
-export const isCount: Check = (value) => Number.isSafeInteger(value) && (value as number) >= 0;
-export const isNumber: Check = (value) => Number.isFinite(value);
 export const isPartition: Check = (value) => isCount(value) && (value as number) < partitionsMax;
 const isOneOf =
   (...words: string[]): Check =>
   (value) =>
     words.includes(value as string);
-export const isListOf =
-  (isItem: Check): Check =>
-  (value) =>
-    Array.isArray(value) && value.every(isItem);
-
-export function hasFields(checks: Record<string, Check>): Check {
-  return (value) => wrongField(value, checks) === null;
-}
-
-/** The first that is not as it should be. */
-export function wrongField(value: unknown, checks: Record<string, Check>): string | null {
-  if (typeof value !== 'object' || value === null) return 'it';
-  return Object.keys(checks).find((name) => checks[name]?.((value as Fields)[name]) !== true) ?? null;
-}
 
 const isFile = hasFields({
   name: (name) => typeof name === 'string' && isSafePath(name) && !name.includes('/'),
@@ -102,34 +81,36 @@ const manifestChecks: Record<string, Check> = {
   id: isText,
   outcome: isOneOf('good', 'partial'),
   reason: isText,
-  begunAtMs: isNumber,
-  endedAtMs: isNumber,
-  keepUntilMs: isNumber,
+  begunAtMs: isTime,
+  endedAtMs: isTime,
+  keepUntilMs: Number.isFinite,
   dataFormat: isCount,
   partitionCount: (count) => isCount(count) && (count as number) <= partitionsMax,
   highestEpoch: isCount,
-  mark: (mark) => mark === null || hasFields({ wallMs: isNumber })(mark),
+  mark: (mark) => mark === null || hasFields({ wallMs: isTime })(mark),
   partitions: isListOf(hasFields({ partition: isPartition, epoch: isCount, seq: isCount })),
   files: isListOf(isFile),
   recipients: (keys) => keys === undefined || isListOf(isText)(keys),
 };
 
-/** @throws BadManifest */
+const schema = {
+  subject: 'The manifest',
+  format: manifestFormat,
+  checks: manifestChecks,
+  uncheckedMembers: [
+    ...['format', 'release', 'clusterId', 'life', 'id', 'outcome', 'reason', 'begunAtMs', 'endedAtMs'],
+    ...['keepUntilMs', 'dataFormat', 'partitionCount', 'highestEpoch', 'mark', 'partitions', 'files'],
+  ],
+};
+
+/** Returns the content of a manifest file, including its checksum. */
+export function encodeManifest(manifest: Manifest): Uint8Array {
+  return encodeMetadata(manifest, 1);
+}
+
+/** Parses a manifest file. @throws BadManifest if it is corrupt or has an unsupported format. */
 export function parseManifest(text: string): Manifest {
-  let value: unknown;
-  try {
-    value = JSON.parse(text);
-  } catch {
-    throw new BadManifest('The manifest is no JSON: it was cut short, or is of something else.');
-  }
-  const { format } = (value ?? {}) as Fields;
-  if (format !== manifestFormat)
-    throw new BadManifest(
-      `The manifest has format ${String(format)}, and this release reads ${manifestFormat}.`,
-    );
-  const wrong = wrongField(value, manifestChecks);
-  if (wrong !== null) throw new BadManifest(`The manifest is damaged: ${wrong} is not as it should be.`);
-  return value as Manifest;
+  return parseMetadata(text, schema) as Manifest;
 }
 
 export function bytesOf({ files }: Pick<Manifest, 'files'>): number {

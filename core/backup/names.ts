@@ -5,6 +5,7 @@
  *   STORE/LIFE/backups/2026-12-18T03-17-02Z/   p017-1-3fa9c1.sqlite.gz …   manifest.json, written last
  *   STORE/LIFE/log/2026-12-18/                 14-03-07-worker-2-3fa9c1-1.sqlite.gz …
  *   STORE/LIFE/log/marks/                      0000000042-2026-12-18T14-03-07.812Z-3fa9c1.json
+ *   STORE/LIFE/                                latest-backup.json   latest-mark.json
  *
  * Files of data end in a text of their own for each attempt: what arrives late lies over nothing. So readers
  * take their names from the manifest.
@@ -15,6 +16,9 @@ export const manifestName = 'manifest.json';
 /** What a manifest becomes when its backup goes: from then on the time runs after which its files follow. */
 export const expiredName = 'expired';
 
+/** Files in a timeline directory that name its newest good backup and its newest mark. */
+export const pointerNames = { backup: 'latest-backup.json', mark: 'latest-mark.json' } as const;
+
 const homeLength = 8;
 const partitionDigits = 3;
 
@@ -22,6 +26,11 @@ const partitionDigits = 3;
 export function storeFolder(clusterId: string, life: string, home: string): string {
   const ofHome = home === '' || !holds('own-folder-for-each-life') ? '' : `-${home.slice(0, homeLength)}`;
   return `${safeName(clusterId)}/${safeName(life === '' ? 'first' : life)}${safeName(ofHome)}`;
+}
+
+/** Joins a directory within a target and a name. Both '' and '.' denote the target itself. */
+export function pathIn(folder: string, name: string): string {
+  return folder === '' || folder === '.' ? name : `${folder}/${name}`;
 }
 
 export function backupFolder(folder: string, id: string): string {
@@ -36,9 +45,14 @@ export function tailFileName(worker: string, part: number, attempt: string): str
   return `tail-${safeName(worker)}-${part}-${attempt}.sqlite.gz`;
 }
 
+/** Returns whether this is the name of a partition file or tail file, encrypted or not. */
+export function isDataFileName(name: string): boolean {
+  return /^(p\d+|tail)-.*\.sqlite\.gz(\.age)?$/.test(name);
+}
+
 /** Of one life: the folder of what was committed since, see `log-mark.ts`. */
 export function logFolder(folder: string): string {
-  return `${folder}/log`;
+  return pathIn(folder, 'log');
 }
 
 /** Within the log's folder. `isoTime`: as `toISOString` writes it. */
@@ -69,7 +83,7 @@ export function parseLogMarkName(name: string): { number: number; isoTime: strin
 }
 
 /** What every file system and every object store takes. */
-function safeName(text: string): string {
+export function safeName(text: string): string {
   const name = text.replace(/[^\w.-]/g, '_');
   return /^\.+$/.test(name) ? name.replaceAll('.', '_') : name;
 }
@@ -77,6 +91,18 @@ function safeName(text: string): string {
 /** A path within a target, as it may come from a manifest: nothing gets out of there. */
 export function isSafePath(path: string): boolean {
   return path.split('/').every((part) => /^[\w.-]+$/.test(part) && !/^\.+$/.test(part));
+}
+
+/**
+ * Returns whether a directory within a target is named like a part of the layout: a local cluster, a
+ * timeline, its backups or its log. Skipping such a directory could hide a newer recovery point.
+ */
+export function mayContainBackups(folder: string): boolean {
+  const name = folder.split('/').at(-1) ?? '';
+  const isCluster = /^[0-9a-f]{32}$/.test(name);
+  const isTimeline = /^(first|.+-\d+)-[0-9a-f]{8}$/.test(name);
+  const isInTimeline = /[^/]\/(backups|log)$|(^|\/)log\/(marks|\d{4}-\d\d-\d\d)$/.test(folder);
+  return isCluster || isTimeline || isInTimeline || isBackupId(name);
 }
 
 /** By the time at which it began, as `toISOString` writes it; sorted by name they are sorted by age. */

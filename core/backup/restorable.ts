@@ -47,9 +47,12 @@ export function lifeOf(folder: string): string {
 
 const instantOf = ({ manifest }: StoredBackup): number => manifest.mark?.wallMs ?? 0;
 
-/** Those from which the log leads to its last mark, the newest first. */
-function basesOf({ folder, last }: LogStretch, backups: readonly StoredBackup[]): StoredBackup[] {
-  const own = backups.filter((backup) => lifeOf(backup.folder) === folder);
+/** Returns the backups from which the log leads to the last mark of the range, newest first. */
+function basesOf({ folder, marks, last }: LogStretch, backups: readonly StoredBackup[]): StoredBackup[] {
+  const [oldest] = marks;
+  // Retention prunes the start of the log, and keeps weekly and monthly backups that are older than the rest.
+  const keptFromMs = oldest !== undefined && oldest.number > last.first ? oldest.wallMs : -Infinity;
+  const own = backups.filter((backup) => lifeOf(backup.folder) === folder && instantOf(backup) >= keptFromMs);
   return own
     .filter(({ manifest }) => manifest.mark !== null && reachesMark(manifest, last))
     .sort((a, b) => instantOf(b) - instantOf(a));
@@ -105,12 +108,6 @@ export function lastBefore(
   const begun = restorableRanges(backups, stretches).filter(({ fromMs }) => fromMs <= atMs);
   if (begun.length === 0) return null;
   return instantAt(backups, stretches, Math.max(...begun.map(({ toMs }) => Math.min(toMs, atMs))));
-}
-
-/** The newest instant that the log leads to from there. */
-export function newestAfter(backup: StoredBackup, stretches: readonly LogStretch[]): Instant {
-  const onward = stretches.find((stretch) => basesOf(stretch, [backup]).length > 0);
-  return broughtTo(backup, onward?.marks.at(-1));
 }
 
 function broughtTo(backup: StoredBackup, mark: NamedMark | undefined): Instant {

@@ -70,3 +70,21 @@ export function failureIn(awaited: string): string | null {
   const at = awaited.indexOf(saying);
   return at < 0 ? null : awaited.slice(at + saying.length);
 }
+
+/** Marks a failure as permanent. It is part of the text, since released messages cannot gain fields. */
+const permanentPrefix = 'Restore failed: ';
+
+/** Returns the value of `failed` for an error that the worker does not retry. */
+export function permanentFailure(reason: string): string {
+  return permanentPrefix + reason;
+}
+
+export function isPermanentFailure(failed: string): boolean {
+  return failed.startsWith(permanentPrefix);
+}
+
+/** Returns the reason if the controller's `awaited` text reports a permanent failure, and null otherwise. */
+export function permanentFailureIn(awaited: string): string | null {
+  const failed = failureIn(awaited) ?? '';
+  return isPermanentFailure(failed) ? failed.slice(permanentPrefix.length) : null;
+}

@@ -2,14 +2,18 @@
  * What a key had before, as the archived log tells it: days after the workers have forgotten. The newest
  * files are read first, and no more of them than somebody wants to hear of.
  */
+import path from 'node:path';
 import Database from 'better-sqlite3';
+import type { WantedInstant } from '../../core/backup/choose-backup.js';
 import type { LoggedFile, LogMark } from '../../core/backup/log-mark.js';
 import { logFolder } from '../../core/backup/names.js';
+import { periodOf } from '../../core/backup/timelines.js';
+import type { Timeline } from '../../core/backup/timelines.js';
 import { partitionOf } from '../../core/ring/hash.js';
+import type { BackupCatalog } from './backup-catalog.js';
 import { FetchedFiles } from './fetched-files.js';
 import { inAdvance } from './in-advance.js';
-import { findMarks, readMark } from './log-marks.js';
-import type { Target } from './target.js';
+import { marksBackwards } from './log-marks.js';
 
 export interface ArchivedVersion {
   epoch: number;
@@ -30,23 +34,37 @@ type ChangeColumns = [
   logTime: number,
 ];
 
-const marksAtOnce = 16;
 const filesAtOnce = 4;
 const changesSql = `SELECT epoch, seq, kind, content_type, value, log_time FROM changes
   WHERE partition = ? AND key = ? ORDER BY seq DESC`;
 
-/** The newest first. `folder`: of one life of the store. @throws DamagedBackup, BadManifest, TargetFailure */
+/**
+ * Yields the archived versions of a key, newest first, from all timelines that a restore would consider.
+ *
+ * @param workFolder - A private directory for decrypted files.
+ * @throws RefusedSelection; DamagedBackup on reaching a missing or corrupt file; TargetFailure
+ */
 export async function* archivedVersions(
-  target: Target,
-  folder: string,
+  catalog: BackupCatalog,
+  wanted: Pick<WantedInstant, 'store' | 'defaultStore'>,
+  key: Uint8Array,
+  workFolder: string,
+): AsyncGenerator<ArchivedVersion, void, undefined> {
+  const { timelines } = catalog.scope({ ...wanted, backup: '' });
+  for (const timeline of timelines.sort((a, b) => periodOf(b).toMs - periodOf(a).toMs))
+    yield* versionsOfTimeline(catalog, timeline, key, path.join(workFolder, 'history'));
+}
+
+async function* versionsOfTimeline(
+  { target, readMark }: BackupCatalog,
+  { folder, marks }: Timeline,
   key: Uint8Array,
   workFolder: string,
 ): AsyncGenerator<ArchivedVersion, void, undefined> {
   const fetched = new FetchedFiles(target, logFolder(folder), workFolder);
-  const named = (await findMarks(target, folder)).reverse();
   let lastSeq = Infinity;
   try {
-    for await (const mark of inAdvance(named, marksAtOnce, (one) => readMark(target, one))) {
+    for await (const { content: mark } of marksBackwards(marks, readMark)) {
       const found = await versionsIn(mark, key, fetched);
       for (const version of found) {
         // Two files may have told of it.

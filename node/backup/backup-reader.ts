@@ -5,9 +5,10 @@ import type Database from 'better-sqlite3';
 import { BadManifest, parseManifest } from '../../core/backup/manifest.js';
 import type { BackupFile, Manifest } from '../../core/backup/manifest.js';
 import type { MarkedPosition } from '../../core/backup/mark.js';
-import { expiredName, manifestName } from '../../core/backup/names.js';
+import { expiredName, manifestName, pathIn } from '../../core/backup/names.js';
 import { DamagedBackup, FetchedFiles } from './fetched-files.js';
 import { RestoredPartition } from './restored-partition.js';
+import { scanTarget } from './scan-target.js';
 import { readWhole, TargetFailure } from './target.js';
 import type { Target } from './target.js';
 
@@ -30,24 +31,10 @@ export interface FoundBackups {
   unreadable: string[];
 }
 
-/** What has no manifest is no backup. @throws TargetFailure */
+/** Lists the backups whose paths begin with `prefix`. @throws TargetFailure */
 export async function findBackups(target: Target, prefix = ''): Promise<FoundBackups> {
-  const found: FoundBackup[] = [];
-  const unreadable: string[] = [];
-  for await (const { name } of target.list(prefix)) {
-    if (path.posix.basename(name) !== manifestName) continue;
-    try {
-      const manifest = parseManifest((await readWhole(target, name)).toString());
-      found.push({ folder: path.posix.dirname(name), manifest });
-    } catch (error) {
-      // It may have been deleted meanwhile.
-      const isGone = error instanceof TargetFailure && error.kind === 'missing';
-      if (error instanceof BadManifest) unreadable.push(path.posix.dirname(name));
-      else if (!isGone) throw error;
-    }
-  }
-  found.sort((a, b) => b.manifest.begunAtMs - a.manifest.begunAtMs);
-  return { found, unreadable };
+  const { backups, unreadable } = await scanTarget(target, prefix);
+  return { found: backups, unreadable: unreadable.map(({ folder }) => folder) };
 }
 
 /** Those that can be read, the newest first. */
@@ -59,10 +46,10 @@ export async function listBackups(target: Target, prefix = ''): Promise<FoundBac
 /** Of a backup that has expired too: whoever begins with one has found it while it was there. */
 async function manifestText(target: Target, folder: string): Promise<Buffer> {
   try {
-    return await readWhole(target, `${folder}/${manifestName}`);
+    return await readWhole(target, pathIn(folder, manifestName));
   } catch (error) {
     if (!(error instanceof TargetFailure) || error.kind !== 'missing') throw error;
-    return readWhole(target, `${folder}/${expiredName}`);
+    return readWhole(target, pathIn(folder, expiredName));
   }
 }
 

@@ -1,31 +1,29 @@
 /**
- * Copies one backup into a folder, as it lies in its target: for who can read it there no more, or only here.
+ * Copies one recovery point into a directory, for programs that cannot read the target itself.
  *
- *   node copy-program.js TARGET STORE BACKUP FOLDER     TARGET: a `TargetSpec` as JSON
+ *   node copy-program.js TARGET WANTED FOLDER
  *
- * Ends with 0, or with 1 and a sentence.
+ * TARGET is a `TargetSpec` and WANTED is a `WantedInstant`, both as JSON.
+ *
+ * The copied point is the latest one in FOLDER. Exit codes: 0 on success, 1 if the point cannot be restored,
+ * 3 if the target could not be read.
  */
-import { manifestName } from '../../core/backup/names.js';
+import type { WantedInstant } from '../../core/backup/choose-backup.js';
 import { targetSpecOf } from '../../core/backup/target-spec.js';
-import { findBackups } from './backup-reader.js';
+import { BackupCatalog, RefusedSelection } from './backup-catalog.js';
+import { copyPoint } from './copy-point.js';
+import { DamagedBackup } from './fetched-files.js';
 import { FolderTarget } from './folder-target.js';
 import { openTarget } from './open-target.js';
-import { readWhole } from './target.js';
 
-const [target = '', store = '', backup = '', folder = ''] = process.argv.slice(2);
+const [target = '', wanted = '', folder = ''] = process.argv.slice(2);
 
 try {
   const spec = targetSpecOf(JSON.parse(target));
   if (spec === null) throw new Error('the target is malformed');
-  const from = await openTarget(spec);
-  const { found } = await findBackups(from);
-  const wanted = found.find(({ manifest }) => manifest.clusterId === store && manifest.id === backup);
-  if (wanted === undefined) throw new Error(`${from.description} has no backup ${backup} of ${store}`);
-  const to = new FolderTarget(folder);
-  // The manifest comes last here too.
-  for (const name of [...wanted.manifest.files.map((file) => file.name), manifestName])
-    await to.put(`${wanted.folder}/${name}`, await readWhole(from, `${wanted.folder}/${name}`));
+  const catalog = await BackupCatalog.open(await openTarget(spec));
+  await copyPoint(catalog, JSON.parse(wanted) as WantedInstant, new FolderTarget(folder));
 } catch (error) {
   process.stderr.write(`${(error as Error).message}\n`);
-  process.exitCode = 1;
+  process.exitCode = error instanceof DamagedBackup || error instanceof RefusedSelection ? 1 : 3;
 }

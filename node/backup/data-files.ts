@@ -3,7 +3,6 @@
  * somebody to encrypt to. What has to be read without a key, such as manifests, goes past this.
  */
 import { Readable } from 'node:stream';
-import type { StoredBackup } from '../../core/backup/choose-backup.js';
 import { AgeError, decrypted, encryptTo } from '../../platform/age.js';
 import { identityVariable } from '../../platform/configuration/backup-identity-setting.js';
 import { putChecked, TargetFailure } from './target.js';
@@ -68,18 +67,4 @@ async function* opened(identities: readonly string[], file: AsyncIterable<Buffer
     const reason = 'The backup was encrypted to other keys than the one that was given';
     throw new TargetFailure('refused', `${reason} (${identityVariable}).`, { cause: error });
   }
-}
-
-/** Before anything is made of a backup: the key for it is there. @throws TargetFailure */
-export async function proveReadable(
-  target: Target,
-  { folder, manifest }: Pick<StoredBackup, 'folder' | 'manifest'>,
-): Promise<void> {
-  const locked = manifest.files.filter(({ name }) => isEncrypted(name));
-  const [smallest] = locked.sort((a, b) => a.bytes - b.bytes);
-  if (smallest === undefined) return;
-  const content = await getData(target, `${folder}/${smallest.name}`);
-  // Its beginning tells.
-  await content[Symbol.asyncIterator]().next();
-  content.destroy();
 }

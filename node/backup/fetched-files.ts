@@ -10,14 +10,54 @@ import { pipeline } from 'node:stream/promises';
 import { createGunzip } from 'node:zlib';
 import Database from 'better-sqlite3';
 import type { BackupFile } from '../../core/backup/manifest.js';
+import { pathIn } from '../../core/backup/names.js';
+import { AgeError } from '../../platform/age.js';
 import { fileKinds, schemaVersion } from './backup-tables.js';
 import { getData } from './data-files.js';
-import { TargetFailure } from './target.js';
+import { storedSha256, TargetFailure } from './target.js';
 import type { Target } from './target.js';
 
-/** Says in a sentence what is wrong with a backup. */
+/** A file of a recovery point is missing or corrupt. Retrying does not help. */
 export class DamagedBackup extends Error {
   override readonly name = 'DamagedBackup';
+}
+
+type HashedFile = Pick<BackupFile, 'name' | 'sha256'>;
+
+function corrupt(name: string): DamagedBackup {
+  return new DamagedBackup(`${name} is truncated or corrupt: its SHA-256 hash does not match.`);
+}
+
+/**
+ * Compares a stored file with its hash, without decrypting it.
+ *
+ * @param file - Its name is relative to the target.
+ * @throws DamagedBackup, TargetFailure
+ */
+export async function checkStoredFile(target: Target, { name, sha256 }: HashedFile): Promise<void> {
+  const stored = await storedSha256(target, name).catch((error: unknown) => {
+    if (!(error instanceof TargetFailure) || error.kind !== 'missing') throw error;
+    throw new DamagedBackup(`${name} is missing.`, { cause: error });
+  });
+  if (stored !== sha256) throw corrupt(name);
+}
+
+/**
+ * Returns the error to report after reading a file failed. The hash decides whether the file is damaged: a
+ * corrupt encryption header looks like a wrong key, and a full local disk must not look like corruption.
+ */
+export async function readFailure(target: Target, file: HashedFile, error: unknown): Promise<unknown> {
+  if (error instanceof TargetFailure && error.kind === 'unreachable') return error;
+  try {
+    await checkStoredFile(target, file);
+  } catch (failure) {
+    return failure;
+  }
+  const { code = '', message } = error as NodeJS.ErrnoException;
+  const isUndecodable = error instanceof AgeError || code.startsWith('Z_');
+  return isUndecodable
+    ? new DamagedBackup(`${file.name} cannot be decoded: ${message}.`, { cause: error })
+    : error;
 }
 
 export class FetchedFiles {
@@ -52,7 +92,7 @@ export class FetchedFiles {
   /** Where it lies now, unpacked and proved. @throws DamagedBackup, TargetFailure */
   async file(file: Pick<BackupFile, 'name' | 'bytes' | 'sha256'>): Promise<string> {
     const place = this.placeOf(file);
-    await mkdir(this.workFolder, { recursive: true });
+    await mkdir(this.workFolder, { recursive: true, mode: 0o700 });
     await this.fetch(file, place);
     return place;
   }
@@ -71,17 +111,14 @@ export class FetchedFiles {
       hash.update(part);
       length += part.length;
     };
+    const stored = { name: pathIn(this.folder, name), sha256 };
     try {
-      const content = await getData(this.target, `${this.folder}/${name}`, measure);
-      await pipeline(content, createGunzip(), createWriteStream(place));
+      const content = await getData(this.target, stored.name, measure);
+      await pipeline(content, createGunzip(), createWriteStream(place, { mode: 0o600 }));
     } catch (error) {
-      if (error instanceof TargetFailure && error.kind !== 'missing') throw error;
-      throw new DamagedBackup(`${name} is missing or cut short: ${(error as Error).message}`, {
-        cause: error,
-      });
+      throw await readFailure(this.target, stored, error);
     }
-    if (length !== bytes || hash.digest('hex') !== sha256)
-      throw new DamagedBackup(`${name} is not the file that was written: its length or its hash differs.`);
+    if (length !== bytes || hash.digest('hex') !== sha256) throw corrupt(stored.name);
   }
 
   /** It is not needed any more. */

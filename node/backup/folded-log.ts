@@ -3,7 +3,7 @@
  * key the newest change alone. So it can be read like the end of a backup, however long the log is.
  */
 import { randomBytes } from 'node:crypto';
-import { mkdir, rm } from 'node:fs/promises';
+import { mkdir, rm, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import Database from 'better-sqlite3';
 import type { LoggedFile, LogMark } from '../../core/backup/log-mark.js';
@@ -65,8 +65,9 @@ export async function foldLog(
   log: LogToFold,
   workFolder: string,
 ): Promise<Database.Database> {
-  await mkdir(workFolder, { recursive: true });
+  await mkdir(workFolder, { recursive: true, mode: 0o700 });
   const own = path.join(workFolder, `log-${randomBytes(4).toString('hex')}`);
+  await writeFile(`${own}.sqlite`, '', { mode: 0o600, flag: 'wx' });
   const folded = new Database(`${own}.sqlite`);
   folded.pragma('journal_mode = OFF');
   folded.pragma('synchronous = OFF');

@@ -3,10 +3,11 @@
  * it is whole and durable; nobody but the store's own user may read it.
  */
 import { createReadStream } from 'node:fs';
+import type { Stats } from 'node:fs';
 import { access, mkdir, open, readdir, rename, rm, rmdir, stat, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import type { Readable } from 'node:stream';
-import { isSafePath } from '../../core/backup/names.js';
+import { isSafePath, mayContainBackups, pathIn } from '../../core/backup/names.js';
 import { randomId } from '../../platform/random.js';
 import { TargetFailure } from './target.js';
 import type { StoredFile, Target } from './target.js';
@@ -32,7 +33,11 @@ export class FolderTarget implements Target {
   readonly description: string;
   private readonly folder: string;
 
-  constructor(folder: string) {
+  /** @param warn - Receives warnings about skipped directories. By default they are written to stderr. */
+  constructor(
+    folder: string,
+    private readonly warn = (text: string): void => void process.stderr.write(`kvorum: warning: ${text}\n`),
+  ) {
     this.folder = path.resolve(folder);
     this.description = this.folder;
   }
@@ -79,21 +84,26 @@ export class FolderTarget implements Target {
     return createReadStream(file, { highWaterMark: 1024 * 1024 });
   }
 
+  /** Skips inaccessible directories that are unrelated to backups, such as `lost+found`, with a warning. */
   async *list(prefix: string): AsyncIterable<StoredFile> {
-    const folder = path.join(this.folder, path.posix.dirname(`${prefix}x`));
-    try {
-      const entries = await readdir(folder, { recursive: true, withFileTypes: true });
-      for (const entry of entries) {
-        const file = path.join(entry.parentPath, entry.name);
-        const name = path.relative(this.folder, file).split(path.sep).join('/');
-        if (!entry.isFile() || !name.startsWith(prefix)) continue;
-        // It may be renamed or deleted meanwhile.
-        const found = await stat(file).catch(() => null);
-        if (found !== null) yield { name, bytes: found.size, changedAtMs: found.mtimeMs };
+    const start = path.posix.dirname(`${prefix}x`);
+    const pending = [start];
+    for (let folder = pending.pop(); folder !== undefined; folder = pending.pop()) {
+      try {
+        const entries = await readdir(path.join(this.folder, folder), { withFileTypes: true });
+        for (const entry of entries) {
+          const name = pathIn(folder, entry.name);
+          if (!name.startsWith(prefix)) continue;
+          if (entry.isDirectory()) pending.push(name);
+          const found = entry.isFile() ? await statIfPresent(path.join(this.folder, name)) : null;
+          if (found !== null) yield { name, bytes: found.size, changedAtMs: found.mtimeMs };
+        }
+      } catch (error) {
+        const failure = failureOf(error, `${path.join(this.folder, folder)} cannot be listed`);
+        if (failure.kind === 'missing') continue;
+        if (failure.kind !== 'refused' || folder === start || mayContainBackups(folder)) throw failure;
+        this.warn(`skipped an inaccessible directory: ${failure.message}`);
       }
-    } catch (error) {
-      const failure = failureOf(error, `${folder} cannot be listed`);
-      if (failure.kind !== 'missing') throw failure;
     }
   }
 
@@ -114,6 +124,14 @@ export class FolderTarget implements Target {
     if (!isSafePath(name)) throw new TargetFailure('refused', `'${name}' cannot be the name of a file`);
     return path.join(this.folder, ...name.split('/'));
   }
+}
+
+/** Returns null if the file was renamed or deleted after it was listed. */
+function statIfPresent(file: string): Promise<Stats | null> {
+  return stat(file).catch((error: unknown) => {
+    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return null;
+    throw error;
+  });
 }
 
 function failureOf(error: unknown, what: string): TargetFailure {

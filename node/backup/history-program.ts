@@ -1,25 +1,21 @@
 /**
- * What a key had before, for `kvorum history` and `kvorum undo`: a program of its own, since it reads what
- * workers write.
+ * Reads the versions of a key from the log archive, for `kvorum history` and `kvorum undo`. It is a separate
+ * program because it loads the storage code.
  *
- *   node history-program.js TARGET KEY [VERSION]
+ *   node history-program.js --from=TARGET --key=KEY [--version=VERSION] [--store=ID] [--default-store=ID]
  *
- * Writes a line of JSON for each version in the archived log, the newest first; or the one that is wanted
- * alone, with its value. Ends with 3 if nobody could tell.
+ * Prints one line of JSON per version, newest first. With `--version`, it prints only that version, with its
+ * value. Exits with 3 if the archive is ambiguous, damaged or unreachable.
  */
-import { randomBytes } from 'node:crypto';
 import { tmpdir } from 'node:os';
-import path from 'node:path';
-import { chooseBackup } from '../../core/backup/choose-backup.js';
-import { lifeOf } from '../../core/backup/restorable.js';
+import { parseArgs } from 'node:util';
 import { parseTarget } from '../../core/backup/target-spec.js';
+import { privateFolder } from '../../platform/private-folder.js';
 import { archivedVersions } from './archived-history.js';
-import { findBackups } from './backup-reader.js';
+import { BackupCatalog } from './backup-catalog.js';
 import { openTarget } from './open-target.js';
 
 const unknownExitCode = 3;
-
-const [place = '', key = '', wanted] = process.argv.slice(2);
 
 try {
   await run();
@@ -29,24 +25,28 @@ try {
 }
 
 async function run(): Promise<void> {
-  const spec = parseTarget(place);
-  if (spec === null) throw new Error(`'${place}' is no folder and no address such as s3://BUCKET/PREFIX`);
-  const target = await openTarget(spec);
-  const { found } = await findBackups(target);
-  const chosen = chooseBackup(found, { store: '', backup: '' });
-  if ('refused' in chosen) throw new Error(`${target.description}: ${chosen.refused}`);
-  const own = found.filter(({ manifest }) => manifest.clusterId === chosen.manifest.clusterId);
-  // What it was restored from comes last.
-  for (const life of new Set(own.map(({ folder }) => lifeOf(folder)))) {
-    const workFolder = path.join(tmpdir(), `kvorum-history-${randomBytes(4).toString('hex')}`);
-    for await (const found of archivedVersions(target, life, Buffer.from(key), workFolder)) {
-      const version = `${found.epoch}-${found.seq}`;
-      if (wanted !== undefined && version !== wanted) continue;
-      const { isDelete: deleted, contentType: type, value, logTimeMs } = found;
-      const about = { version, deleted, type, bytes: value.length, time: new Date(logTimeMs).toISOString() };
-      const content = wanted === undefined ? {} : { valueBase64: Buffer.from(value).toString('base64') };
-      process.stdout.write(`${JSON.stringify({ ...about, ...content })}\n`);
-      if (wanted !== undefined) return;
-    }
+  const text = { type: 'string' } as const;
+  const { values } = parseArgs({
+    options: { from: text, key: text, version: text, store: text, 'default-store': text },
+  });
+  const { from = '', key = '', version: wanted, store = '', 'default-store': defaultStore = '' } = values;
+  const spec = parseTarget(from);
+  if (spec === null)
+    throw new Error(`'${from}' is neither a directory nor an address such as s3://BUCKET/PREFIX`);
+  const catalog = await BackupCatalog.open(await openTarget(spec));
+  const workFolder = privateFolder(tmpdir(), 'kvorum-history-');
+  for await (const found of archivedVersions(
+    catalog,
+    { store, defaultStore },
+    Buffer.from(key),
+    workFolder,
+  )) {
+    const version = `${found.epoch}-${found.seq}`;
+    if (wanted !== undefined && version !== wanted) continue;
+    const { isDelete: deleted, contentType: type, value, logTimeMs } = found;
+    const about = { version, deleted, type, bytes: value.length, time: new Date(logTimeMs).toISOString() };
+    const content = wanted === undefined ? {} : { valueBase64: Buffer.from(value).toString('base64') };
+    process.stdout.write(`${JSON.stringify({ ...about, ...content })}\n`);
+    if (wanted !== undefined) return;
   }
 }

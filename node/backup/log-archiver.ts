@@ -3,6 +3,7 @@
  * controller wants a mark, or when it is full. A target that is away is tried again and again. Meanwhile one
  * more file is filled, and then nothing more is taken in.
  */
+import path from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { reasonText } from '../../core/backup/backup-message.js';
 import { BadManifest } from '../../core/backup/manifest.js';
@@ -12,6 +13,7 @@ import type { NamedMark } from '../../core/backup/restorable.js';
 import { unpackGroups } from '../storage/entry-batch.js';
 import { putData } from './data-files.js';
 import type { StoredData } from './data-files.js';
+import { writePointer } from './latest-pointer.js';
 import { findMarks, readMark } from './log-marks.js';
 import type { FromLogArchiver, LogPlace, ToLogArchiver } from './log-messages.js';
 import { baseProblem, hasMark } from './mark-dependencies.js';
@@ -133,6 +135,7 @@ export class LogArchiver {
       if (!log.isIntact) return;
       await putChecked(target, name, content);
       this.lastMark = name;
+      await writePointer(target, folder, 'mark', path.posix.basename(name));
     });
     this.report(log.isIntact ? { type: 'marked', run, number, reason } : { type: 'broken', run, number });
   }

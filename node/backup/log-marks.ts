@@ -1,76 +1,158 @@
-/** The marks in the archived log of one life of a store. */
+/** Reads the marks in the log archive of one timeline. */
+import { isOfTimeline, isWithinBackup, parseLogMark, reachesMark } from '../../core/backup/log-mark.js';
+import type { LogMark } from '../../core/backup/log-mark.js';
 import { BadManifest } from '../../core/backup/manifest.js';
 import type { Manifest } from '../../core/backup/manifest.js';
-import { isWithinBackup, parseLogMark } from '../../core/backup/log-mark.js';
-import type { LogMark } from '../../core/backup/log-mark.js';
 import { logFolder, parseLogMarkName } from '../../core/backup/names.js';
 import type { LogStretch, NamedMark } from '../../core/backup/restorable.js';
+import { newestFormat } from '../../core/ring/ring-record.js';
+import { DamagedBackup } from './fetched-files.js';
 import { inAdvance } from './in-advance.js';
 import { readWhole, TargetFailure } from './target.js';
 import type { Target } from './target.js';
 
+export interface ReadMark extends NamedMark {
+  content: LogMark;
+}
+
 const readAtOnce = 16;
-/** Older ones lead nowhere that anybody would look for. */
+/** Limits the reads for an archive with very many gaps. Older ranges are ignored. */
 const stretchesMax = 1_000;
 
-/** In their order. `folder`: of one life of the store. @throws TargetFailure */
+/** Returns the number and time in a mark's file name, or null for any other file. */
+export function namedMark(name: string): NamedMark | null {
+  const parsed = parseLogMarkName(name);
+  const wallMs = Date.parse(parsed?.isoTime ?? '');
+  return parsed === null || Number.isNaN(wallMs) ? null : { name, number: parsed.number, wallMs };
+}
+
+/** Sorts marks in place, oldest first. */
+export function inMarkOrder(marks: NamedMark[]): NamedMark[] {
+  return marks.sort((a, b) => a.number - b.number || a.wallMs - b.wallMs);
+}
+
+/** Lists the marks of a timeline directory, oldest first. @throws TargetFailure */
 export async function findMarks(target: Target, folder: string): Promise<NamedMark[]> {
   const found: NamedMark[] = [];
   for await (const { name } of target.list(`${logFolder(folder)}/marks/`)) {
-    const told = parseLogMarkName(name);
-    if (told !== null) found.push({ name, number: told.number, wallMs: Date.parse(told.isoTime) });
+    const mark = namedMark(name);
+    if (mark !== null) found.push(mark);
   }
-  return found.sort((a, b) => a.number - b.number || a.wallMs - b.wallMs);
+  return inMarkOrder(found);
 }
 
-/** @throws BadManifest, TargetFailure */
+/** Reads a mark and checks that it matches its file name. @throws BadManifest, TargetFailure */
 export async function readMark(target: Target, { name }: Pick<NamedMark, 'name'>): Promise<LogMark> {
-  return parseLogMark((await readWhole(target, name)).toString());
+  const mark = parseLogMark((await readWhole(target, name)).toString());
+  const named = namedMark(name);
+  if (named?.number === mark.number && named.wallMs === Math.trunc(mark.wallMs)) return mark;
+  throw new BadManifest('The mark does not match its file name.');
 }
 
-/** Null if it is damaged, of a later release, or was deleted meanwhile: others lead as far. */
-async function readableMark(target: Target, named: NamedMark): Promise<LogMark | null> {
+/**
+ * Like {@link readMark}, but reports a missing or corrupt mark as damage.
+ *
+ * @throws DamagedBackup, TargetFailure
+ */
+export async function requireMark(target: Target, { name }: Pick<NamedMark, 'name'>): Promise<LogMark> {
   try {
-    return await readMark(target, named);
+    return await readMark(target, { name });
   } catch (error) {
-    if (error instanceof BadManifest) return null;
-    if (error instanceof TargetFailure && error.kind === 'missing') return null;
+    if (error instanceof BadManifest) throw new DamagedBackup(`${name}: ${error.message}`, { cause: error });
+    if (error instanceof TargetFailure && error.kind === 'missing')
+      throw new DamagedBackup(`The mark ${name} is missing.`, { cause: error });
     throw error;
   }
 }
 
-/** The newest first. `folder`: of one life of the store. @throws TargetFailure */
+/** Lists the marks of a timeline directory and returns {@link stretchesIn} of them. @throws TargetFailure */
 export async function findStretches(target: Target, folder: string): Promise<LogStretch[]> {
-  const left = await findMarks(target, folder);
+  return stretchesIn(target, folder, await findMarks(target, folder));
+}
+
+/**
+ * Returns the contiguous log ranges, newest first. Each ends at its last readable mark, so callers that
+ * select a recovery point must compare it with `marks`, as `choosePoint` does.
+ *
+ * @throws TargetFailure
+ */
+export async function stretchesIn(
+  target: Target,
+  folder: string,
+  marks: readonly NamedMark[],
+): Promise<LogStretch[]> {
+  const left = [...marks];
   const stretches: LogStretch[] = [];
   while (stretches.length < stretchesMax) {
     const newest = left.at(-1);
     if (newest === undefined) break;
-    const last = await readableMark(target, newest);
-    if (last === null) {
+    try {
+      const last = await requireMark(target, newest);
+      const begins = left.findIndex(({ number }) => number >= last.first);
+      stretches.push({ folder, marks: left.splice(begins), last });
+    } catch (error) {
+      if (!(error instanceof DamagedBackup)) throw error;
       left.pop();
-      continue;
     }
-    const begins = left.findIndex(({ number }) => number >= last.first);
-    stretches.push({ folder, marks: left.splice(begins), last });
   }
   return stretches;
 }
 
-/** Those that lead from the backup to this one, the newest first. @throws BadManifest, TargetFailure */
-export async function marksAfter(
-  target: Target,
-  folder: string,
-  to: LogMark,
-  backup: Pick<Manifest, 'partitions'>,
-): Promise<LogMark[]> {
-  const named = await findMarks(target, folder);
-  const own = named.filter(({ number }) => number >= to.first && number <= to.number).reverse();
-  const marks: LogMark[] = [];
-  for await (const mark of inAdvance(own, readAtOnce, (one) => readMark(target, one))) {
-    marks.push(mark);
-    // Its files may reach a little further than it does.
-    if (isWithinBackup(mark, backup)) break;
+/**
+ * Reads consecutive marks, newest first.
+ *
+ * @param marks - Oldest first. A number occurs twice if its write was retried.
+ * @throws DamagedBackup if a mark is corrupt or a number is missing; TargetFailure
+ */
+export async function* marksBackwards(
+  marks: readonly NamedMark[],
+  read: (mark: NamedMark) => Promise<LogMark>,
+): AsyncGenerator<ReadMark, void, undefined> {
+  let later: ReadMark | undefined;
+  const readOne = async (mark: NamedMark) => ({ ...mark, content: await read(mark) });
+  for await (const mark of inAdvance([...marks].reverse(), readAtOnce, readOne)) {
+    if (later !== undefined && mark.number < later.number - 1 && later.number > later.content.first)
+      throw missingBefore(later);
+    later = mark;
+    yield mark;
   }
+}
+
+function missingBefore({ name }: NamedMark): DamagedBackup {
+  return new DamagedBackup(`The mark that precedes ${name} is missing.`);
+}
+
+/**
+ * Returns the marks whose files lead from a backup to the mark `to`, newest first.
+ *
+ * @param named - All marks of the timeline, oldest first.
+ * @throws DamagedBackup if one of them is missing, corrupt or from another timeline; TargetFailure
+ */
+export async function marksAfter(
+  backup: Manifest,
+  to: Pick<NamedMark, 'name'>,
+  named: readonly NamedMark[],
+  read: (mark: Pick<NamedMark, 'name'>) => Promise<LogMark>,
+): Promise<ReadMark[]> {
+  const last = await read(to);
+  if (last.dataFormat > newestFormat)
+    throw new DamagedBackup(`${to.name} has a newer data format. Restore it with release ${last.release}.`);
+  if (!reachesMark(backup, last))
+    throw new DamagedBackup(`The log does not lead from backup ${backup.id} to ${to.name}.`);
+  const own = named.slice(0, named.findIndex(({ name }) => name === to.name) + 1);
+  const marks: ReadMark[] = [];
+  for await (const mark of marksBackwards(
+    own.filter(({ number }) => number >= last.first),
+    read,
+  )) {
+    if (!isOfTimeline(mark.content, backup))
+      throw new DamagedBackup(`The mark ${mark.name} belongs to another cluster or timeline.`);
+    marks.push(mark);
+    // This mark is still needed: its files may extend beyond its positions.
+    if (isWithinBackup(mark.content, backup)) return marks;
+  }
+  const oldest = marks.at(-1);
+  if (oldest === undefined) throw new DamagedBackup(`The mark ${to.name} is missing.`);
+  if (oldest.number > last.first) throw missingBefore(oldest);
   return marks;
 }

@@ -4,18 +4,21 @@
  */
 import { manifestName } from '../../core/backup/names.js';
 import { parseManifest } from '../../core/backup/manifest.js';
+import { lifeOf } from '../../core/backup/restorable.js';
+import { writePointer } from './latest-pointer.js';
 import { putChecked } from './target.js';
 import type { Target } from './target.js';
 
 /** Answers why there is no manifest, as a sentence; '' if there is. */
 export async function publishManifest(target: Target, folder: string, content: Uint8Array): Promise<string> {
   try {
-    const { files } = parseManifest(Buffer.from(content).toString());
+    const { files, id, outcome } = parseManifest(Buffer.from(content).toString());
     const found = new Map<string, number>();
     for await (const { name, bytes } of target.list(`${folder}/`)) found.set(name, bytes);
     const wrong = files.find(({ name, bytes }) => found.get(`${folder}/${name}`) !== bytes);
     if (wrong !== undefined) return `${wrong.name} does not lie in ${target.description} as it was written.`;
     await putChecked(target, `${folder}/${manifestName}`, content);
+    if (outcome === 'good') await writePointer(target, lifeOf(folder), 'backup', id);
     return '';
   } catch (error) {
     return `The manifest could not be written: ${(error as Error).message}`;

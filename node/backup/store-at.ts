@@ -3,28 +3,18 @@
  * restores something begins here.
  */
 import type Database from 'better-sqlite3';
-import { chooseBackup } from '../../core/backup/choose-backup.js';
-import { reachesMark } from '../../core/backup/log-mark.js';
+import type { WantedInstant } from '../../core/backup/choose-backup.js';
 import type { LogMark } from '../../core/backup/log-mark.js';
-import { BadManifest } from '../../core/backup/manifest.js';
 import type { Manifest } from '../../core/backup/manifest.js';
 import * as restorable from '../../core/backup/restorable.js';
-import type { Instant, LogStretch, RestorableRange } from '../../core/backup/restorable.js';
-import type { WantedRestore } from '../../core/backup/wanted-restore.js';
-import { newestFormat } from '../../core/ring/ring-record.js';
-import { BackupReader, findBackups } from './backup-reader.js';
-import { DamagedBackup } from './fetched-files.js';
+import { BackupCatalog } from './backup-catalog.js';
+import { BackupReader } from './backup-reader.js';
 import { closeFolded, foldLog } from './folded-log.js';
-import { findStretches, marksAfter, readMark } from './log-marks.js';
+import { findMarks, marksAfter, requireMark } from './log-marks.js';
 import type { RestoredPartition } from './restored-partition.js';
 import type { Target } from './target.js';
 
-export type WantedInstant = Pick<WantedRestore, 'store' | 'backup' | 'at'>;
-
-export interface ChosenInstant extends Instant {
-  /** No epoch that was given before is above it. */
-  highestEpoch: number;
-}
+export type { WantedInstant };
 
 export interface StoreAtOptions {
   /** Those that will be read; all if it is left out. */
@@ -34,60 +24,6 @@ export interface StoreAtOptions {
 }
 
 const usualRememberMs = 3_600_000;
-
-/** @throws DamagedBackup with a sentence if it is not clear what is meant, or cannot be had; TargetFailure */
-export async function chooseInstant(target: Target, wanted: WantedInstant): Promise<ChosenInstant> {
-  const { found, unreadable } = await findBackups(target);
-  const { at } = wanted;
-  const chosen = chooseBackup(found, wanted, at === undefined ? unreadable : []);
-  if ('refused' in chosen) throw new DamagedBackup(chosen.refused);
-  if (at === undefined && wanted.backup !== '') return withEpoch(target, alone(chosen));
-  const own = found.filter(({ manifest }) => manifest.clusterId === chosen.manifest.clusterId);
-  const backups = wanted.backup === '' ? own : [chosen];
-  const stretches = await stretchesOf(target, at === undefined ? [chosen] : backups);
-  if (at === undefined) return withEpoch(target, restorable.newestAfter(chosen, stretches));
-  const instant = restorable.instantAt(backups, stretches, at);
-  if (instant !== null) return withEpoch(target, instant);
-  const ranges = rangesText(restorable.restorableRanges(backups, stretches));
-  throw new DamagedBackup(`${timeText(at)} cannot be restored. What can be: ${ranges}`);
-}
-
-function alone(backup: Instant['backup']): Instant {
-  const { mark, endedAtMs } = backup.manifest;
-  return { backup, mark: null, wallMs: mark?.wallMs ?? endedAtMs };
-}
-
-/** Of all lives of the store that these are of. @throws TargetFailure */
-export async function stretchesOf(
-  target: Target,
-  backups: readonly Instant['backup'][],
-): Promise<LogStretch[]> {
-  const stretches: LogStretch[] = [];
-  for (const folder of new Set(backups.map((backup) => restorable.lifeOf(backup.folder))))
-    stretches.push(...(await findStretches(target, folder)));
-  return stretches;
-}
-
-async function withEpoch(target: Target, instant: Instant): Promise<ChosenInstant> {
-  const { highestEpoch } = instant.backup.manifest;
-  if (instant.mark === null) return { ...instant, highestEpoch };
-  const mark = await readMark(target, instant.mark);
-  return { ...instant, highestEpoch: Math.max(highestEpoch, mark.highestEpoch) };
-}
-
-export function timeText(wallMs: number): string {
-  return new Date(wallMs).toISOString();
-}
-
-const toldMax = 10;
-
-export function rangesText(ranges: readonly RestorableRange[]): string {
-  if (ranges.length === 0) return 'none.';
-  const newest = ranges.slice(-toldMax).map(({ fromMs, toMs }) => {
-    return fromMs === toMs ? timeText(toMs) : `any instant from ${timeText(fromMs)} to ${timeText(toMs)}`;
-  });
-  return `${newest.join('; ')}.`;
-}
 
 export class StoreAt {
   private folded: Promise<Database.Database> | null = null;
@@ -109,12 +45,12 @@ export class StoreAt {
     const { folder, mark: name } = restorable.parseInstant(instant);
     const reader = await BackupReader.open(target, folder, workFolder);
     const { manifest: backup } = reader;
-    const mark = name === null ? null : await whole(() => readMark(target, { name }));
-    if (mark !== null && (!reachesMark(backup, mark) || mark.dataFormat > newestFormat))
-      throw new DamagedBackup(`The log does not lead from ${folder} to ${name ?? ''}.`);
-    return new StoreAt(reader, mark, async (to) => {
-      const life = restorable.lifeOf(folder);
-      const marks = await whole(() => marksAfter(target, life, to, backup));
+    const life = restorable.lifeOf(folder);
+    const read = (mark: { name: string }) => requireMark(target, mark);
+    const chain =
+      name === null ? [] : await marksAfter(backup, { name }, await findMarks(target, life), read);
+    const marks = chain.map(({ content }) => content);
+    return new StoreAt(reader, marks[0] ?? null, (to) => {
       const wanted = partitions === undefined ? null : new Set(partitions);
       return foldLog(target, { folder: life, to, marks, backup, partitions: wanted, rememberMs }, workFolder);
     });
@@ -151,22 +87,17 @@ export class StoreAt {
   }
 }
 
-async function whole<T>(read: () => Promise<T>): Promise<T> {
-  try {
-    return await read();
-  } catch (error) {
-    if (error instanceof BadManifest) throw new DamagedBackup(error.message, { cause: error });
-    throw error;
-  }
-}
-
-/** What is wanted, chosen and opened. @throws DamagedBackup, TargetFailure */
+/**
+ * Selects a recovery point, checks its files and opens it.
+ *
+ * @throws RefusedSelection, DamagedBackup, TargetFailure
+ */
 export async function openStoreAt(
   target: Target,
   wanted: WantedInstant,
   workFolder: string,
   options: StoreAtOptions = {},
 ): Promise<StoreAt> {
-  const instant = await chooseInstant(target, wanted);
+  const instant = await (await BackupCatalog.open(target)).selectIntact(wanted);
   return StoreAt.open(target, restorable.formatInstant(instant), workFolder, options);
 }

@@ -1,84 +1,205 @@
 /**
- * Reads a whole backup, and the log after it, as a restore would; tells what is in it, or what is wrong.
- * Without the key of one that is encrypted it still proves that each of its files is the one that was
- * written.
+ * Verification of a backup target. It selects and reads recovery points with the code that a restore uses.
+ * Without the private key of an encrypted backup, it compares the same files with their hashes.
  */
+import { backupsOf, clustersOf, instantOfBackup } from '../../core/backup/choose-backup.js';
+import type { WantedInstant } from '../../core/backup/choose-backup.js';
 import { bytesOf, missingPartitions } from '../../core/backup/manifest.js';
-import type { Manifest } from '../../core/backup/manifest.js';
-import { formatInstant } from '../../core/backup/restorable.js';
-import type { Instant } from '../../core/backup/restorable.js';
+import { formatInstant, lastBefore, restorableRanges } from '../../core/backup/restorable.js';
+import type { Instant, RestorableRange } from '../../core/backup/restorable.js';
+import type { Timeline } from '../../core/backup/timelines.js';
+import { BackupCatalog, RefusedSelection } from './backup-catalog.js';
 import { isEncrypted } from './data-files.js';
 import { DamagedBackup } from './fetched-files.js';
+import { marksBackwards } from './log-marks.js';
 import { StoreAt } from './store-at.js';
-import { storedSha256, TargetFailure } from './target.js';
 import type { Target } from './target.js';
 
 export interface Verified {
   id: string;
+  clusterId: string;
   outcome: 'good' | 'partial';
-  /** The instant that it shows, with the log that was read; null if it shows none. */
+  /** The time of the recovery point, or null for a backup without a consistent cut. */
   at: string | null;
   hasLog: boolean;
   partitions: number;
   missingPartitions: number[];
-  /** Null where nobody could look, for want of the private key. */
+  /** Null if the files were only hashed, because the private key was not given. */
   keys: number | null;
   bytes: number;
 }
 
-/** @throws DamagedBackup, TargetFailure */
-export async function verifyBackup(
-  target: Target,
-  instant: Pick<Instant, 'backup' | 'mark'>,
-  workFolder: string,
-): Promise<Verified> {
-  const { folder, manifest } = instant.backup;
-  const { id, outcome, mark, partitions } = manifest;
-  const hasKey = (target.keys?.identities ?? []).length > 0;
-  const isLocked = manifest.files.some(({ name }) => isEncrypted(name)) && !hasKey;
-  if (isLocked) await proveFiles(target, folder, manifest);
-  const read = isLocked ? null : await readAll(target, instant, workFolder);
-  const at = mark === null ? null : new Date(read?.instantMs ?? mark.wallMs).toISOString();
-  const missing = missingPartitions(manifest);
+export interface VerifyOptions extends WantedInstant {
+  /** Also verifies all other recovery points: of every cluster, unless one is selected. */
+  all: boolean;
+  /** A private directory for decrypted files. */
+  workFolder: string;
+  /** Called for each recovery point that passed. */
+  onVerified?: (verified: Verified) => void;
+}
+
+export interface VerifyReport {
+  /** The verification succeeded if this is empty. */
+  problems: string[];
+  /** Findings that do not prevent a restore. */
+  warnings: string[];
+  /** Recovery ranges whose files were all checked, by cluster or timeline. */
+  ranges: { store: string; ranges: RestorableRange[] }[];
+  /** The number of backups of the selected cluster that were not checked. */
+  unchecked: number;
+}
+
+/** Verifies the recovery point that a restore with the same options selects. @throws TargetFailure */
+export async function verifyTarget(target: Target, options: VerifyOptions): Promise<VerifyReport> {
+  const catalog = await BackupCatalog.open(target);
+  const verification = new Verification(catalog, options);
+  const clusters = clustersOf(catalog.timelines);
+  const isEveryCluster = options.all && options.store === '' && options.backup === '' && clusters.length > 1;
+  for (const store of isEveryCluster ? clusters : [options.store])
+    await verification.run({ ...options, store });
+  return verification.report;
+}
+
+class Verification {
+  readonly report: VerifyReport;
+  /** Whether each point that was read is intact. */
+  private readonly results = new Map<string, boolean>();
+
+  constructor(
+    private readonly catalog: BackupCatalog,
+    private readonly options: VerifyOptions,
+  ) {
+    this.report = { problems: [], warnings: [...catalog.warnings], ranges: [], unchecked: 0 };
+  }
+
+  async run(wanted: WantedInstant): Promise<void> {
+    try {
+      const { timelines } = this.catalog.scope(wanted);
+      const selected = await this.verifySelected(wanted);
+      const isLatest = wanted.at === undefined && wanted.backup === '';
+      if (isLatest || this.options.all)
+        for (const { reason } of timelines.flatMap(({ unreadable }) => unreadable)) this.problem(reason);
+      const store = clustersOf(timelines).join();
+      if (this.options.all) {
+        this.report.ranges.push({ store, ranges: await this.verifyAll(timelines) });
+      } else if (selected !== null) {
+        const [newest, ...older] = backupsOf(timelines);
+        if (isLatest && newest?.manifest.outcome === 'partial')
+          this.report.warnings.push(`the newest backup, ${newest.manifest.id}, is partial and is not used`);
+        this.report.ranges.push({ store, ranges: [rangeOf(selected)] });
+        this.report.unchecked += older.length;
+      }
+    } catch (error) {
+      if (!(error instanceof RefusedSelection)) throw error;
+      this.problem(error.message);
+    }
+  }
+
+  /** Returns the selected point if it is intact. */
+  private async verifySelected(wanted: WantedInstant): Promise<Instant | null> {
+    let selected: Instant | null = null;
+    await this.recording(async () => {
+      await this.catalog.selectIntact(wanted, async (instant) => {
+        if (await this.verify(instant)) selected = instant;
+      });
+    });
+    return selected;
+  }
+
+  /** Verifies every mark, and each backup with the log up to the next backup. Returns the intact ranges. */
+  private async verifyAll(timelines: readonly Timeline[]): Promise<RestorableRange[]> {
+    const passed: Instant[] = [];
+    const stretches = await this.catalog.stretchesOf(timelines);
+    for (const { backups, marks } of timelines) {
+      await this.recording(async () => {
+        for await (const _ of marksBackwards(marks, this.catalog.readMark)) continue;
+      });
+      let limitMs = Infinity;
+      for (const backup of backups) {
+        const alone = instantOfBackup(backup);
+        const instant = lastBefore([backup], stretches, limitMs) ?? alone;
+        if (backup.manifest.outcome === 'good') limitMs = alone.wallMs - 1;
+        await this.recording(async () => {
+          if (await this.verify(instant)) passed.push(instant);
+        });
+      }
+    }
+    if (this.report.problems.length === 0) return restorableRanges(backupsOf(timelines), stretches);
+    return passed.map(rangeOf).sort((a, b) => a.toMs - b.toMs);
+  }
+
+  /** Returns whether the point is intact and consistent. @throws DamagedBackup, once per point */
+  private async verify(instant: Instant): Promise<boolean> {
+    const key = formatInstant(instant);
+    const known = this.results.get(key);
+    if (known !== undefined) return known;
+    this.results.set(key, false);
+    const verified = await verifyBackup(this.catalog, instant, this.options.workFolder);
+    this.options.onVerified?.(verified);
+    if (verified.outcome !== 'good') this.problem(`Backup ${verified.id} is partial.`);
+    this.results.set(key, verified.outcome === 'good');
+    return verified.outcome === 'good';
+  }
+
+  private async recording(check: () => Promise<void>): Promise<void> {
+    try {
+      await check();
+    } catch (error) {
+      if (!(error instanceof DamagedBackup)) throw error;
+      this.problem(error.message);
+    }
+  }
+
+  private problem(text: string): void {
+    if (!this.report.problems.some((known) => known.startsWith(text))) this.report.problems.push(text);
+  }
+}
+
+function rangeOf({ backup, wallMs }: Instant): RestorableRange {
+  return { fromMs: instantOfBackup(backup).wallMs, toMs: wallMs };
+}
+
+/** Reads or hashes all files of one recovery point. @throws DamagedBackup, TargetFailure */
+async function verifyBackup(catalog: BackupCatalog, instant: Instant, workFolder: string): Promise<Verified> {
+  const { target } = catalog;
+  const { manifest } = instant.backup;
+  const { id, clusterId, outcome, mark, partitions } = manifest;
+  const files = await catalog.filesOf(instant);
+  const isLocked =
+    (target.keys?.identities ?? []).length === 0 && files.some(({ name }) => isEncrypted(name));
+  if (isLocked) await catalog.checkFiles(instant);
   return {
     id,
+    clusterId,
     outcome,
-    at,
-    hasLog: instant.mark !== null && !isLocked,
+    at: mark === null ? null : new Date(instant.wallMs).toISOString(),
+    hasLog: instant.mark !== null,
     partitions: partitions.length,
-    missingPartitions: missing,
-    keys: read?.keys ?? null,
+    missingPartitions: missingPartitions(manifest),
+    keys: isLocked ? null : await countKeys(target, instant, workFolder),
     bytes: bytesOf(manifest),
   };
 }
 
-async function readAll(
-  target: Target,
-  instant: Pick<Instant, 'backup' | 'mark'>,
-  workFolder: string,
-): Promise<{ keys: number; instantMs: number }> {
+/** Reads every row and idempotency record as a restore does, and returns the number of keys. */
+async function countKeys(target: Target, instant: Instant, workFolder: string): Promise<number> {
+  const { outcome, partitionCount, partitions } = instant.backup.manifest;
+  const wanted =
+    outcome === 'good' ? [...Array(partitionCount).keys()] : partitions.map(({ partition }) => partition);
   const reader = await StoreAt.open(target, formatInstant(instant), workFolder);
   let keys = 0;
   try {
-    for (const { partition } of instant.backup.manifest.partitions) {
+    for (const partition of wanted) {
       const restored = await reader.partition(partition);
-      for (const { key } of restored.rows()) if (key[0] !== 0) keys += 1;
-      for (const _ of restored.replies()) continue;
-      restored.close();
+      try {
+        for (const { key } of restored.rows()) if (key[0] !== 0) keys += 1;
+        for (const _ of restored.replies()) continue;
+      } finally {
+        restored.close();
+      }
     }
   } finally {
     await reader.close();
   }
-  return { keys, instantMs: reader.instantMs };
-}
-
-/** @throws DamagedBackup, TargetFailure */
-async function proveFiles(target: Target, folder: string, { files }: Manifest): Promise<void> {
-  for (const { name, sha256 } of files) {
-    const stored = await storedSha256(target, `${folder}/${name}`).catch((error: unknown) => {
-      if (error instanceof TargetFailure && error.kind === 'missing') return null;
-      throw error;
-    });
-    if (stored !== sha256) throw new DamagedBackup(`${name} is not the file that was written.`);
-  }
+  return keys;
 }

@@ -1,34 +1,28 @@
 /**
- * Says which instant of which store would be restored, before anything is made for it.
+ * Selects the recovery point of a local restore and checks its files, before the data directory is created.
  *
  *   node choose-program.js WANTED     a `WantedRestore` as JSON
  *
- * Ends with 0, or with 1 and a sentence.
+ * Exits with 0 and describes the point, or with 1 and an error message.
  */
 import { parseWanted } from '../../core/backup/wanted-restore.js';
-import { proveReadable } from '../backup/data-files.js';
-import { DamagedBackup } from '../backup/fetched-files.js';
+import { BackupCatalog, timeText } from '../backup/backup-catalog.js';
 import { openTarget } from '../backup/open-target.js';
-import { chooseInstant, timeText } from '../backup/store-at.js';
 
-function fail(reason: string): never {
-  process.stderr.write(`kvorum-restore: ${reason}\n`);
-  process.exit(1);
-}
-
-const wanted = parseWanted(process.argv[2] ?? '');
-if (wanted === null) fail('the backup to be restored is not described');
 try {
-  const target = await openTarget(wanted.target);
-  const { backup, mark, wallMs } = await chooseInstant(target, wanted).catch((error: unknown) => {
-    if (error instanceof DamagedBackup) fail(`${target.description}: ${error.message}`);
-    throw error;
+  const wanted = parseWanted(process.argv[2] ?? '');
+  if (wanted === null) throw new Error('the restore request is malformed');
+  const catalog = await BackupCatalog.open(await openTarget(wanted.target));
+  for (const warning of catalog.warnings) process.stderr.write(`kvorum-restore: warning: ${warning}\n`);
+  const { backup, mark, wallMs } = await catalog.selectIntact(wanted, async (point) => {
+    await catalog.checkKeys(point);
+    await catalog.checkFiles(point);
   });
-  await proveReadable(target, backup);
   const { clusterId, id, mark: own } = backup.manifest;
   const instant = own === null ? 'of no one instant' : `as it was at ${timeText(wallMs)}`;
   const log = mark === null ? '' : ' and the log after it';
   process.stdout.write(`restoring ${id}${log}: the store ${clusterId}, ${instant}, from ${backup.folder}\n`);
 } catch (error) {
-  fail((error as Error).message);
+  process.stderr.write(`kvorum-restore: ${(error as Error).message}\n`);
+  process.exitCode = 1;
 }

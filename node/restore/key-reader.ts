@@ -2,8 +2,7 @@
  * The program that reads keys out of a backup, for the command line and for workers: a process of its own,
  * which gives way to all other work. It alone reads the credentials of the target.
  */
-import { mkdtempSync, rmSync } from 'node:fs';
-import path from 'node:path';
+import { privateFolder } from '../../platform/private-folder.js';
 import type {
   FromKeyReader,
   KeyPart,
@@ -14,10 +13,9 @@ import { TargetFailure } from '../backup/target.js';
 import { KeySource } from './key-source.js';
 
 let parts: AsyncGenerator<KeyPart, void, undefined> | null = null;
-let folder = '';
 
 async function begin(task: KeyReaderTask): Promise<FromKeyReader> {
-  folder = mkdtempSync(path.join(task.workFolder, 'kvorum-keys-'));
+  const folder = privateFolder(task.workFolder, 'kvorum-keys-', ['SIGTERM', 'SIGHUP']);
   const source = await KeySource.open({ ...task, workFolder: folder }, () => Date.now());
   parts = source.parts();
   return { type: 'found', found: source.found };
@@ -41,6 +39,3 @@ process.on('message', (message: ToKeyReader) => {
 process.on('SIGINT', () => undefined);
 // Whoever writes the keys has all, or is gone.
 process.on('disconnect', () => process.exit(0));
-process.on('exit', () => {
-  if (folder !== '') rmSync(folder, { recursive: true, force: true });
-});

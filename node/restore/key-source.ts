@@ -1,17 +1,16 @@
 /** The keys of a backup, some at a time, for those who write them into a store. */
 import { Buffer } from 'node:buffer';
-import { chooseBackup } from '../../core/backup/choose-backup.js';
+import type { WantedInstant } from '../../core/backup/choose-backup.js';
 import type { Manifest } from '../../core/backup/manifest.js';
-import { formatInstant, lastBefore } from '../../core/backup/restorable.js';
+import { formatInstant } from '../../core/backup/restorable.js';
+import type { Instant } from '../../core/backup/restorable.js';
 import { parseTarget } from '../../core/backup/target-spec.js';
 import type { TargetSpec } from '../../core/backup/target-spec.js';
 import { hasTag, partitionOf } from '../../core/ring/hash.js';
 import type { FoundSource, KeyPart, KeyReaderTask, ReturnedRow } from '../../platform/restore/key-reader.js';
-import { findBackups } from '../backup/backup-reader.js';
-import { DamagedBackup } from '../backup/fetched-files.js';
+import { BackupCatalog } from '../backup/backup-catalog.js';
 import { openTarget } from '../backup/open-target.js';
-import { StoreAt, stretchesOf, timeText } from '../backup/store-at.js';
-import type { Target } from '../backup/target.js';
+import { StoreAt } from '../backup/store-at.js';
 import { returnedRows } from './returned-rows.js';
 
 /** So few that a worker, which unpacks them, has time for its clients. */
@@ -20,6 +19,8 @@ const lengthMax = 2 ** 18;
 
 export class KeySource {
   private constructor(
+    private readonly catalog: BackupCatalog,
+    private readonly instant: Instant,
     private readonly store: StoreAt,
     private readonly task: KeyReaderTask,
     private readonly partitions: readonly number[],
@@ -29,18 +30,35 @@ export class KeySource {
   /** `wall`: milliseconds since 1970. @throws DamagedBackup, TargetFailure, and Error with a sentence */
   static async open(task: KeyReaderTask, wall: () => number): Promise<KeySource> {
     const target = await openTarget(specOf(task.target));
-    const store = await StoreAt.open(target, await instantIn(target, task), task.workFolder);
-    return new KeySource(store, task, partitionsOf(store.manifest, Buffer.from(task.prefix)), wall);
+    const catalog = await BackupCatalog.open(target);
+    const needed = ({ backup }: Instant) => partitionsOf(backup.manifest, Buffer.from(task.prefix));
+    const instant = await catalog.selectIntact(requestOf(task), async (point) => {
+      if (task.checksFirst !== true) return;
+      await catalog.checkKeys(point);
+      await catalog.checkFiles(point, needed(point));
+    });
+    const partitions = needed(instant);
+    const store = await StoreAt.open(target, formatInstant(instant), task.workFolder, { partitions });
+    return new KeySource(catalog, instant, store, task, partitions, wall);
   }
 
   get found(): FoundSource {
     const { id, clusterId, mark } = this.store.manifest;
     const instantMs = mark === null ? null : this.store.instantMs;
-    return { id, clusterId, instantMs, partitions: this.partitions.length };
+    const [folder, hasLog] = [this.instant.backup.folder, this.instant.mark !== null];
+    return { id, clusterId, instantMs, folder, hasLog, partitions: this.partitions.length };
   }
 
-  /** At least one part for each partition, so that it is known how far it is. @throws DamagedBackup */
+  /** Yields the keys in batches, at least one per partition to report progress. @throws DamagedBackup */
   async *parts(): AsyncGenerator<KeyPart, void, undefined> {
+    try {
+      yield* this.readParts();
+    } catch (error) {
+      throw await this.catalog.explain(error, requestOf(this.task), formatInstant(this.instant));
+    }
+  }
+
+  private async *readParts(): AsyncGenerator<KeyPart, void, undefined> {
     let ended = 0;
     const wanted = {
       prefix: Buffer.from(this.task.prefix),
@@ -80,21 +98,20 @@ function specOf(target: KeyReaderTask['target']): TargetSpec {
   throw new Error(`'${target as string}' is no folder and no address such as s3://BUCKET/PREFIX`);
 }
 
-/** @throws DamagedBackup with a sentence if it is not clear what is meant, or cannot be had; TargetFailure */
-async function instantIn(
-  target: Target,
-  { store, backup, atMs }: Pick<KeyReaderTask, 'store' | 'backup' | 'atMs'>,
-): Promise<string> {
-  const { found, unreadable } = await findBackups(target);
-  const chosen = chooseBackup(found, { store, backup }, atMs === null ? unreadable : []);
-  if ('refused' in chosen) throw new DamagedBackup(`${target.description}: ${chosen.refused}`);
-  // The log after it tells of the mistake as well.
-  if (atMs === null) return formatInstant({ backup: chosen, mark: null });
-  const own = found.filter(({ manifest }) => manifest.clusterId === chosen.manifest.clusterId);
-  const backups = backup === '' ? own : [chosen];
-  const instant = lastBefore(backups, await stretchesOf(target, backups), atMs);
-  if (instant !== null) return formatInstant(instant);
-  throw new DamagedBackup(`${target.description}: no backup is as old as ${timeText(atMs)}.`);
+function requestOf({
+  store,
+  defaultStore = '',
+  backup,
+  atMs,
+  isFullRestore = false,
+}: KeyReaderTask): WantedInstant {
+  return {
+    store,
+    defaultStore,
+    backup,
+    isPrefixRestore: !isFullRestore,
+    ...(atMs === null ? {} : { at: atMs }),
+  };
 }
 
 /** Keys with one {tag} lie in one. */

@@ -11,11 +11,10 @@ import type { Manifest } from '../../core/backup/manifest.js';
 import type { FoundBackup, RestoreOrder } from '../../core/backup/restore-message.js';
 import type { RememberedLimits } from '../../core/replication/state/log-time.js';
 import { randomId } from '../../platform/random.js';
-import { proveReadable } from '../backup/data-files.js';
+import { BackupCatalog, RefusedSelection } from '../backup/backup-catalog.js';
 import { DamagedBackup } from '../backup/fetched-files.js';
 import { openTarget } from '../backup/open-target.js';
-import { chooseInstant, StoreAt } from '../backup/store-at.js';
-import type { ChosenInstant } from '../backup/store-at.js';
+import { StoreAt } from '../backup/store-at.js';
 import type { Target } from '../backup/target.js';
 import { describeError } from '../storage/storage-error.js';
 import { makeStore } from './make-store.js';
@@ -35,18 +34,30 @@ export type LoaderWord =
   | { type: 'found'; found: FoundBackup }
   | { type: 'loaded'; count: number }
   | { type: 'whole'; storeId: string }
-  | { type: 'failed'; reason: string };
+  /** `isPermanent`: retrying the same request cannot succeed. */
+  | { type: 'failed'; reason: string; isPermanent: boolean };
 
 /** Resolves when it has been sent. */
 function tell(word: LoaderWord): Promise<void> {
   return new Promise((sent) => process.send?.(word, () => sent()));
 }
 
-async function run({ wanted: text, order, dataDir, clusterId, limits }: LoaderTask): Promise<void> {
-  const wanted = parseWanted(text);
-  if (wanted === null) return tell({ type: 'failed', reason: 'The backup to be restored is not described.' });
+async function run(task: LoaderTask): Promise<void> {
+  const wanted = parseWanted(task.wanted);
+  if (wanted === null) throw new RefusedSelection('The restore request is malformed.', false);
   const target = await openTarget(wanted.target);
-  if (order === null) return tell({ type: 'found', found: foundIn(await choose(target, wanted)) });
+  const { order } = task;
+  if (order === null) return tell({ type: 'found', found: await choose(target, wanted) });
+  try {
+    await load(target, order, task);
+  } catch (error) {
+    if (!(error instanceof DamagedBackup)) throw error;
+    throw await (await BackupCatalog.open(target)).explain(error, wanted, order.folder);
+  }
+}
+
+async function load(target: Target, order: RestoreOrder, task: LoaderTask): Promise<void> {
+  const { wanted: text, dataDir, clusterId, limits } = task;
   const store = new RestoredStore(dataDir);
   const files = path.join(store.folder, 'files');
   // One that was killed has left there what it was reading.
@@ -73,20 +84,19 @@ async function run({ wanted: text, order, dataDir, clusterId, limits }: LoaderTa
   }
 }
 
-async function choose(target: Target, wanted: WantedRestore): Promise<ChosenInstant> {
-  try {
-    const chosen = await chooseInstant(target, wanted);
-    await proveReadable(target, chosen.backup);
-    return chosen;
-  } catch (error) {
-    if (!(error instanceof DamagedBackup)) throw error;
-    throw new DamagedBackup(`${target.description}: ${error.message}`, { cause: error });
-  }
+/** Selects the recovery point. Its data files are checked while they are loaded. */
+async function choose(target: Target, wanted: WantedRestore): Promise<FoundBackup> {
+  const catalog = await BackupCatalog.open(target);
+  const instant = await catalog.selectIntact(wanted, (point) => catalog.checkKeys(point));
+  const { manifest } = instant.backup;
+  const mark = instant.mark === null ? null : await catalog.readMark(instant.mark);
+  const highestEpoch = Math.max(manifest.highestEpoch, mark?.highestEpoch ?? 0);
+  return foundBackup(formatInstant(instant), manifest, { instantMs: instant.wallMs, highestEpoch });
 }
 
-function foundIn(instant: ChosenInstant): FoundBackup {
-  const { backup, wallMs: instantMs, highestEpoch } = instant;
-  return foundBackup(formatInstant(instant), backup.manifest, { instantMs, highestEpoch });
+/** Errors of the target or the local disk, a missing key and an empty target can be fixed while retrying. */
+function isPermanent(error: unknown): boolean {
+  return error instanceof DamagedBackup || (error instanceof RefusedSelection && !error.isEmpty);
 }
 
 function foundBackup(
@@ -103,7 +113,9 @@ let isOver = false;
 process.on('disconnect', () => process.exit(isOver ? 0 : 1));
 process.once('message', (task) => {
   void run(task as LoaderTask)
-    .catch((error: unknown) => tell({ type: 'failed', reason: describeError(error) }))
+    .catch((error: unknown) =>
+      tell({ type: 'failed', reason: describeError(error), isPermanent: isPermanent(error) }),
+    )
     .finally(() => {
       isOver = true;
       process.disconnect();

@@ -5,7 +5,7 @@
 import { spawn } from 'node:child_process';
 import type { ChildProcess } from 'node:child_process';
 import path from 'node:path';
-import { isSameOrder } from '../../core/backup/restore-message.js';
+import { isPermanentFailure, isSameOrder, permanentFailure } from '../../core/backup/restore-message.js';
 import type { RestoreOrder, RestoreState } from '../../core/backup/restore-message.js';
 import type { RememberedLimits } from '../../core/replication/state/log-time.js';
 import { isNamedIn } from '../../core/ring/ring-record.js';
@@ -55,6 +55,8 @@ export class StoreRestorer implements Restorer {
     // What was begun from another backup is of no use.
     if (this.wanted !== wanted) this.state = nothing;
     this.wanted = wanted;
+    // Final until the request changes or the worker restarts.
+    if (isPermanentFailure(this.state.failed)) return this.state;
     // An older order comes from a controller that has not heard of the newer one, and does by this answer.
     const isOlder = order !== null && order.epoch < (this.state.made?.epoch ?? 0);
     if (!isOlder && !this.isDone(order)) this.start(wanted, order);
@@ -96,7 +98,8 @@ export class StoreRestorer implements Restorer {
   private heard(word: LoaderWord): void {
     const { made } = this.state;
     if (word.type === 'found') this.state = { ...this.state, found: word.found };
-    else if (word.type === 'failed') this.fail(word.reason);
+    else if (word.type === 'failed')
+      this.fail(word.isPermanent ? permanentFailure(word.reason) : word.reason);
     else if (made !== null && word.type === 'loaded')
       this.state = { ...this.state, made: { ...made, loaded: word.count } };
     else if (made !== null && word.type === 'whole')

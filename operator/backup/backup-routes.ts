@@ -15,6 +15,8 @@ import type { Backups } from './backups.js';
 import type { ScheduledBackups } from './scheduled-backups.js';
 
 export interface BackupRoutesOptions {
+  /** The ID under which this cluster's backups are stored. */
+  clusterId: string;
   backups: Pick<Backups, 'begin' | 'current' | 'recent' | 'progress'>;
   /** Null where nobody has named a target at the start. */
   scheduled: Pick<ScheduledBackups, 'stored'> | null;
@@ -43,7 +45,7 @@ export function addBackupRoutes(app: Express, options: BackupRoutesOptions): voi
     const { restorable } = options.log;
     const target = options.target === null ? null : formatTarget(options.target);
     const stored = scheduled?.stored?.backups ?? null;
-    json(response, { target, current, recent, stored, restorable });
+    json(response, { clusterId: options.clusterId, target, current, recent, stored, restorable });
   });
   refuseOtherMethods(app, '/v1/backups', 'GET, HEAD, POST');
   get(app, '/v1/backups/:id', (request, response) => {

@@ -24,6 +24,14 @@ export interface KeyReaderTask {
   target: string | TargetSpec;
   /** The cluster that was backed up; '' where the target has backups of one alone. */
   store: string;
+  /** The cluster to use if `store` is empty and the target has backups of this cluster. */
+  defaultStore?: string;
+  /** Selects the recovery point as a full restore does, instead of by the rules of a prefix restore. */
+  isFullRestore?: boolean;
+  /**
+   * Hashes all needed files before the first key is returned, so that damage cannot cause a partial restore.
+   */
+  checksFirst?: boolean;
   /** Name of the backup; '' for the newest that is whole. */
   backup: string;
   /** Not null: the store as it was then, or as shortly before as there is a backup. */
@@ -44,6 +52,10 @@ export interface FoundSource {
   clusterId: string;
   /** The instant that it shows; null if it shows none. */
   instantMs: number | null;
+  /** The directory of the backup within the target. */
+  folder: string;
+  /** Whether the log archive is replayed on top of the backup. */
+  hasLog: boolean;
   /** That have to be read. */
   partitions: number;
 }

@@ -254,11 +254,11 @@ describe('what must not pass for a backup', () => {
     const file = path.join(folder, name);
     const whole = readFileSync(file);
     truncateSync(file, whole.length - 9);
-    await expect(restoredState(source, 0)).rejects.toThrow('cut short');
+    await expect(restoredState(source, 0)).rejects.toThrow('truncated or corrupt');
     const changed = Buffer.from(whole);
     changed[whole.length - 1] = 255 - (whole.at(-1) ?? 0);
     writeFileSync(file, changed);
-    await expect(restoredState(source, 0)).rejects.toThrow(/cut short|differs/);
+    await expect(restoredState(source, 0)).rejects.toThrow('truncated or corrupt');
     writeFileSync(file, whole);
     expect(Object.keys(await restoredState(source, 0))).toHaveLength(50);
   });

@@ -2,13 +2,13 @@
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { afterEach, expect, it } from '@jest/globals';
+import { BackupCatalog } from '../../node/backup/backup-catalog.js';
 import { BackupReader, findBackups } from '../../node/backup/backup-reader.js';
-import { proveReadable } from '../../node/backup/data-files.js';
 import { KeyedTarget, keysFor } from '../../node/backup/keyed-target.js';
 import { publishManifest } from '../../node/backup/publish.js';
 import { survey } from '../../node/backup/survey.js';
 import type { Target } from '../../node/backup/target.js';
-import { verifyBackup } from '../../node/backup/verify.js';
+import { verifyTarget } from '../../node/backup/verify.js';
 import { newPair } from '../../platform/age.js';
 import { ArchivedTable } from './archived-table.js';
 import { textOf } from './entries.js';
@@ -76,10 +76,12 @@ it('is refused before anything is made of it where the key is missing, or anothe
   const { found } = await findBackups(source.target);
   const [backup] = found;
   if (backup === undefined) throw new Error('there is no backup');
-  await expect(proveReadable(source.target, backup)).rejects.toMatchObject({ kind: 'refused' });
+  const checkKeys = async (target: Target) =>
+    (await BackupCatalog.open(target)).checkKeys({ backup, mark: null });
+  await expect(checkKeys(source.target)).rejects.toMatchObject({ kind: 'refused' });
   const stranger = seenWith(source, (await newPair()).identity);
-  await expect(proveReadable(stranger, backup)).rejects.toThrow('encrypted to other keys');
-  await proveReadable(seenWith(source, pair.identity), backup);
+  await expect(checkKeys(stranger)).rejects.toThrow('encrypted to other keys');
+  await checkKeys(seenWith(source, pair.identity));
   expect(() => seenWith(source, '/nowhere/key.txt')).toThrow('cannot be read (KVORUM_BACKUP_IDENTITY)');
   expect(() => keysFor(['age1mistyped'], {})).toThrow('is no public key');
 });
@@ -88,17 +90,17 @@ it('is verified as far as that goes without the key, and to its end with it', as
   const source = await encryptedBackup();
   const [backup] = (await findBackups(source.target)).found;
   if (backup === undefined) throw new Error('there is no backup');
-  const alone = { backup, mark: null };
-  expect(await verifyBackup(source.target, alone, source.folder)).toMatchObject({ keys: null });
   const reading = seenWith(source, pair.identity);
-  expect(await verifyBackup(reading, alone, source.folder)).toMatchObject({ keys: 2 });
+  const keys: (number | null)[] = [];
+  const options = { store: '', backup: '', all: false, workFolder: source.folder };
+  for (const target of [source.target, reading])
+    await verifyTarget(target, { ...options, onVerified: (verified) => keys.push(verified.keys) });
+  expect(keys).toEqual([null, 2]);
   const { name = '' } = backup.manifest.files[0] ?? {};
   const file = path.join(source.target.description, source.backupFolder, name);
   const changed = readFileSync(file);
   changed[changed.length - 1] = 255 - (changed.at(-1) ?? 0);
   writeFileSync(file, changed);
   for (const target of [source.target, reading])
-    await expect(verifyBackup(target, alone, source.folder)).rejects.toMatchObject({
-      name: 'DamagedBackup',
-    });
+    expect((await verifyTarget(target, options)).problems).toEqual([expect.stringContaining(name)]);
 });

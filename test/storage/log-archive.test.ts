@@ -5,6 +5,7 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { afterEach, expect, it } from '@jest/globals';
 import { entryContent } from '../../core/protocol/entry.js';
 import { archivedVersions } from '../../node/backup/archived-history.js';
+import { BackupCatalog } from '../../node/backup/backup-catalog.js';
 import { FetchedFiles } from '../../node/backup/fetched-files.js';
 import { KeyedTarget, keysFor } from '../../node/backup/keyed-target.js';
 import { TargetFailure } from '../../node/backup/target.js';
@@ -64,7 +65,7 @@ it('a backup and the log after it are the store as it was at any mark', async ()
   const newest = [...instants].at(-1)?.[1][1] ?? 0;
   expect(await logged.restored(1)).toEqual(stateAt(source, 1, newest));
   const outside = [...instants.keys()].at(-1) ?? 0;
-  await expect(logged.restored(0, outside + 1)).rejects.toThrow(/cannot be restored.*any instant from .* to/);
+  await expect(logged.restored(0, outside + 1)).rejects.toThrow(/cannot be restored.*from .* to/);
   // Nothing of what was read is left behind.
   expect(readdirSync(source.folder).filter((name) => /^(log|backup)-/.test(name))).toEqual([]);
 });
@@ -156,7 +157,8 @@ it('tells what a key had before, the newest first, also of what two workers have
   await logged.mark();
   const found = [];
   const work = path.join(source.folder, 'work');
-  for await (const version of archivedVersions(source.target, 'c/life', bytesOf('page'), work))
+  const catalog = await BackupCatalog.open(source.target);
+  for await (const version of archivedVersions(catalog, { store: '' }, bytesOf('page'), work))
     found.push([version.seq, version.isDelete, textOf(version.value)]);
   expect(found).toEqual([
     [4, true, ''],
@@ -175,6 +177,6 @@ it('files that were changed are found before anything is made of them', async ()
   const { target, folder } = logged.source;
   const changed = { name: file?.name ?? '', bytes: 1, sha256: '0'.repeat(64) };
   const fetched = new FetchedFiles(target, 'c/life/log', path.join(folder, 'work'));
-  await expect(fetched.file(changed)).rejects.toThrow('is not the file that was written');
+  await expect(fetched.file(changed)).rejects.toThrow('hash does not match');
   await fetched.close();
 });

@@ -39,7 +39,12 @@ it('a backup in a volume is copied into a folder, file by file', async () => {
     const claim = { name: 'nightly', folder: '/', host: '127.0.0.1', port };
     const copy = path.join(source.folder, 'copy');
     const backup = path.basename(source.backupFolder);
-    const copying = run('copy-program.js', JSON.stringify({ claim }), 'c', backup, copy);
+    const copying = run(
+      'copy-program.js',
+      JSON.stringify({ claim }),
+      JSON.stringify({ store: 'c', backup }),
+      copy,
+    );
     expect(await once(copying, 'close')).toEqual([0, null]);
     const reader = await BackupReader.open(new FolderTarget(copy), source.backupFolder, source.folder);
     const restored = await reader.partition(0);

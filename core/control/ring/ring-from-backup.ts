@@ -10,7 +10,7 @@
  * its data. Each step follows from what the workers tell, so another controller goes on with it.
  */
 import { parseInstant } from '../../backup/restorable.js';
-import { failureText, isSameOrder } from '../../backup/restore-message.js';
+import { failureText, isPermanentFailure, isSameOrder } from '../../backup/restore-message.js';
 import type { FoundBackup, RestoreOrder, RestoreReport } from '../../backup/restore-message.js';
 import { isAble } from '../../protocol/run-id.js';
 import { clockValue, epochsPerSecond } from '../../ring/epoch-values.js';
@@ -74,8 +74,10 @@ export class RingFromBackup {
     if (unable.length > 0) return wait(`${namesOf(unable)} to run a release that can restore`);
     this.ask(expected, now);
     const answers = expected.flatMap((facts) => this.answerOf(facts) ?? []);
-    const failed = expected.find((facts) => (this.answerOf(facts)?.failed ?? '') !== '');
-    if (failed !== undefined) return wait(failureText(failed.id, this.answerOf(failed)?.failed ?? ''));
+    const failures = expected.map((facts) => ({ id: facts.id, text: this.answerOf(facts)?.failed ?? '' }));
+    const failure =
+      failures.find(({ text }) => isPermanentFailure(text)) ?? failures.find(({ text }) => text !== '');
+    if (failure !== undefined) return wait(failureText(failure.id, failure.text));
     if (answers.length < expected.length || answers.some(({ found }) => found === null))
       return wait('the workers to find the backup that is to be restored');
     const plan = this.planFor(expected, answers, wall);

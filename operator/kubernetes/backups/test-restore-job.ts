@@ -23,6 +23,9 @@ export interface TestReport {
   reason: string;
 }
 
+/** Holds {@link TestedBackup.backup}. */
+export const backupAnnotation = 'kvorum.dev/backup';
+
 const scratch = '/scratch';
 const deadlineSeconds = 6 * 3_600;
 /** For whoever wants to look at it, should no operator take it away. */
@@ -34,7 +37,7 @@ const replicasUsual = 3;
 export interface TestedBackup {
   /** Of the Job. */
   name: string;
-  /** Its id within the target. */
+  /** The ID of the backup that receives the result if the Job fails before it has selected one. */
   backup: string;
   target: TargetSpec;
   /** The Secret with its private key; '' if it is not encrypted. */
@@ -49,13 +52,14 @@ export function testRestoreJob(
   const parts = [backupParts(spec.backup.secret), identityParts(identity), clusterKeyParts(cluster, target)];
   const [volumes, mounts] = [parts.flatMap((part) => part.volumes), parts.flatMap((part) => part.mounts)];
   const variables = Object.assign({}, ...parts.map((part) => part.variables)) as Record<string, string>;
-  const chosen = ['--from', formatTarget(target), '--backup', backup, '--store', clusterIdOf(cluster)];
+  // Without --backup, the Job selects the point that a real restore would, including the log archive.
+  const chosen = ['--from', formatTarget(target), '--store', clusterIdOf(cluster)];
   const { requests } = spec.resources;
   const labels = { ...labelsOf(cluster.name, 'test-restore'), ...notForVelero };
   return {
     apiVersion: 'batch/v1',
     kind: 'Job',
-    metadata: { name, labels },
+    metadata: { name, labels, annotations: { [backupAnnotation]: backup } },
     spec: {
       backoffLimit: triesMore,
       activeDeadlineSeconds: deadlineSeconds,

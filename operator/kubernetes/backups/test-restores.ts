@@ -16,7 +16,7 @@ import { fieldManager } from '../field-owner.js';
 import { patchStatus } from '../patch-status.js';
 import type { KvorumCluster } from '../objects/cluster-spec.js';
 import type { KvorumBackup, KvorumBackupSchedule } from './backup-objects.js';
-import { hasEnded, reportIn, testRestoreJob } from './test-restore-job.js';
+import { backupAnnotation, hasEnded, reportIn, testRestoreJob } from './test-restore-job.js';
 import type { Job, TestReport } from './test-restore-job.js';
 
 export interface TestRestoresOptions {
@@ -114,9 +114,8 @@ export class TestRestores {
     const found = await transport.request({ method: 'GET', path: collectionPath('pods', namespace), query });
     if (found.type !== 'done') return;
     const report = reportIn(itemsOf(found.body as ApiList)) ?? killed;
-    const args = job.spec?.template?.spec?.containers?.[0]?.args ?? [];
-    const id = args[args.indexOf('--backup') + 1];
-    const backup = backups.find(({ status }) => status.id === id);
+    const id = report.backup === '' ? job.metadata?.annotations?.[backupAnnotation] : report.backup;
+    const backup = backups.find(({ status }) => id !== undefined && status.id === id);
     const isGood = report.reason === '';
     const wallMs = timers.wall();
     const now = new Date(wallMs).toISOString();

@@ -2,6 +2,7 @@
  * What is going on in a cluster, in words: the most urgent thing is the phase, each condition has its own
  * sentence.
  */
+import { permanentFailureIn } from '../../../core/backup/restore-message.js';
 import type { PodSpec } from '../api/api-objects.js';
 import { noPartitions } from '../../../core/control/status/cluster-status.js';
 import type { PartitionCounts } from '../../../core/control/status/cluster-status.js';
@@ -103,6 +104,8 @@ function phaseTextOf(facts: StatusFacts): PhaseText {
   if (controller.stopped !== '') {
     return { phase: 'Stopped', reason: 'Stopped', message: controller.stopped, progresses: false };
   }
+  const failure = restoreFailure(observation);
+  if (failure !== null) return { phase: 'Restore failed', ...failure, progresses: false };
   if (controller.ring === null || counts === undefined || counts.total === 0) return creating(facts);
   if (counts.withoutQuorum > 0) {
     const first = controller.ring.partitions.every(({ epoch }) => epoch === 0);
@@ -156,6 +159,12 @@ function isComing(view: WorkerView, wallMs: number): boolean {
 
 function going(phase: string, reason: string, awaited: string): PhaseText {
   return { phase, reason, message: `Waiting for ${awaited}`, progresses: true };
+}
+
+/** Describes a permanent failure of `spec.restore`, if there is one. */
+function restoreFailure({ controller }: Observation): { reason: string; message: string } | null {
+  const message = controller?.ring === null ? permanentFailureIn(controller.status.awaited) : null;
+  return message === null ? null : { reason: 'RestoreFailed', message };
 }
 
 function creating(facts: StatusFacts): PhaseText {
@@ -292,6 +301,8 @@ function troubleOf(facts: StatusFacts): { reason: string; message: string } | nu
   if (problem !== undefined) return { reason: 'SpecRefused', message: problem };
   if (controller !== null && controller.stopped !== '')
     return { reason: 'Stopped', message: controller.stopped };
+  const failure = restoreFailure(observation);
+  if (failure !== null) return failure;
   if (rollout.stuck) return { reason: 'UpgradeStopped', message: rollout.awaited };
   const isLost = (known: WorkerView) =>
     known.worker?.state === 'lost' && !isComing(known, observation.wallMs);

@@ -97,8 +97,9 @@ describe('a test restore', () => {
     await keep(tests, 60_000);
     const [job] = api.all(jobs) as unknown as Job[];
     const pod = job?.spec?.template?.spec;
-    expect(pod?.containers?.[0]?.args?.slice(0, 6)).toEqual([
-      ...['--from', 's3://acme?region=eu', '--backup', '2026-02', '--store', 'default/kv'],
+    // No backup is named, so the Job selects the latest point and replays the log.
+    expect(pod?.containers?.[0]?.args?.slice(0, 5)).toEqual([
+      ...['--from', 's3://acme?region=eu', '--store', 'default/kv', '--scratch'],
     ]);
     // All keys once: 40 GiB hold each of them twice.
     const volume = pod?.volumes?.find(({ name }) => name === 'scratch');

@@ -1,97 +1,178 @@
 import { describe, expect, it } from '@jest/globals';
-import { chooseBackup } from '../../../core/backup/choose-backup.js';
-import type { StoredBackup } from '../../../core/backup/choose-backup.js';
+import { choosePoint, chooseScope } from '../../../core/backup/choose-backup.js';
+import type { StoredBackup, WantedInstant } from '../../../core/backup/choose-backup.js';
+import type { LogMark } from '../../../core/backup/log-mark.js';
 import type { Manifest } from '../../../core/backup/manifest.js';
-import { newestFormat } from '../../../core/ring/ring-record.js';
+import { timelinesOf } from '../../../core/backup/timelines.js';
 import { formatWanted, parseWanted } from '../../../core/backup/wanted-restore.js';
+import { newestFormat } from '../../../core/ring/ring-record.js';
 
-function backup(id: string, clusterId = 'shop', outcome: Manifest['outcome'] = 'good'): StoredBackup {
-  const manifest = { id, clusterId, outcome, dataFormat: newestFormat, release: '9' } as Manifest;
-  return { folder: `${clusterId}/life/backups/${id}`, manifest };
+/** The contents of one timeline directory, by time in seconds. */
+interface Sketch {
+  backups?: number[];
+  partial?: number[];
+  unreadable?: number[];
+  marks?: number[];
+  dataFormat?: number;
 }
 
-const newest = { store: '', backup: '' };
+function backupOf(timeline: string, second: number, changes: Partial<Manifest>): StoredBackup {
+  const [clusterId, life] = timeline.split('/');
+  const manifest = {
+    ...{ id: String(second), clusterId, life, release: '9', begunAtMs: second * 1_000, highestEpoch: 1 },
+    ...{ mark: { wallMs: second * 1_000 }, partitionCount: 0, partitions: [], ...changes },
+  } as Manifest;
+  return { folder: `${timeline}/backups/${second}`, manifest };
+}
 
-describe('the backup that is restored', () => {
-  it('is the newest that shows one instant', () => {
-    const found = [backup('3', 'shop', 'partial'), backup('2'), backup('1')];
-    expect(chooseBackup(found, newest)).toBe(found[1]);
+/** Returns the selected backup directory and time, or the refusal. `wanted.at` is in seconds. */
+function chosen(target: Record<string, Sketch>, wanted: Partial<WantedInstant> = {}): string {
+  const sketches = Object.entries(target);
+  const backups = sketches.flatMap(
+    ([folder, { backups: good = [], partial = [], dataFormat = newestFormat }]) => [
+      ...good.map((second) => backupOf(folder, second, { outcome: 'good', dataFormat })),
+      ...partial.map((second) => backupOf(folder, second, { outcome: 'partial', dataFormat })),
+    ],
+  );
+  const unreadable = sketches.flatMap(([folder, { unreadable: seconds = [] }]) =>
+    seconds.map((second) => ({
+      folder: `${folder}/backups/${second}`,
+      begunAtMs: second * 1_000,
+      reason: `${second} is corrupt`,
+    })),
+  );
+  const stretches = sketches.flatMap(([folder, { marks: seconds }]) => {
+    if (seconds === undefined) return [];
+    const marks = seconds.map((second, index) => ({
+      name: `${folder}/${second}`,
+      number: index + 1,
+      wallMs: second * 1_000,
+    }));
+    const last = {
+      first: 1,
+      fromEpoch: 1,
+      wallMs: marks.at(-1)?.wallMs,
+      partitions: [],
+    } as unknown as LogMark;
+    return { folder, marks, last };
+  });
+  const marks = new Map(stretches.map((stretch) => [stretch.folder, stretch.marks]));
+  const request = {
+    store: '',
+    backup: '',
+    ...wanted,
+    ...(wanted.at === undefined ? {} : { at: wanted.at * 1_000 }),
+  };
+  const time = (wallMs: number) => `${wallMs / 1_000}s`;
+  const scope = chooseScope(timelinesOf({ backups, unreadable, marks }), request, time);
+  if ('refused' in scope) return scope.refused;
+  const point = choosePoint(
+    scope,
+    request.isPrefixRestore === true && wanted.at === undefined ? [] : stretches,
+    request,
+    time,
+  );
+  return 'refused' in point ? point.refused : `${point.backup.folder} at ${time(point.wallMs)}`;
+}
+
+describe('selection within one timeline', () => {
+  const target = { 'shop/a': { backups: [10, 20], partial: [30], marks: [5, 15, 25] } };
+
+  it.each([
+    [{}, 'shop/a/backups/20 at 25s'],
+    [{ at: 17 }, 'shop/a/backups/10 at 15s'],
+    [{ at: 27 }, '27s cannot be restored'],
+    [{ backup: '20' }, 'shop/a/backups/20 at 20s'],
+    [{ backup: '30' }, 'shop/a/backups/30 at 30s'],
+    [{ backup: '10', at: 25 }, 'shop/a/backups/10 at 25s'],
+    [{ backup: '1' }, 'the newest is 30'],
+    [{ isPrefixRestore: true }, 'shop/a/backups/20 at 20s'],
+    [{ isPrefixRestore: true, at: 27 }, 'shop/a/backups/20 at 25s'],
+    [{ isPrefixRestore: true, at: 7 }, 'no backup is as old as 7s'],
+  ])('%j: %s', (wanted, expected) => {
+    expect(chosen(target, wanted)).toContain(expected);
   });
 
-  it('is any other by its name alone', () => {
-    const found = [backup('3'), backup('2', 'shop', 'partial')];
-    expect(chooseBackup(found, { ...newest, backup: '2' })).toBe(found[1]);
-    expect(chooseBackup(found, { ...newest, backup: '1' })).toMatchObject({
-      refused: expect.stringContaining('the newest is 3'),
-    });
+  it('refuses data of a newer release', () => {
+    for (const wanted of [{}, { backup: '10' }])
+      expect(chosen({ 'shop/a': { backups: [10], dataFormat: newestFormat + 1 } }, wanted)).toContain(
+        'release 9',
+      );
   });
 
-  it('is not guessed where there are several stores', () => {
-    const found = [backup('3', 'shop'), backup('2', 'bank')];
-    expect(chooseBackup(found, newest)).toMatchObject({
-      refused: expect.stringContaining('bank (newest 2), shop (newest 3)'),
-    });
-    expect(chooseBackup(found, { ...newest, store: 'bank' })).toBe(found[1]);
-    expect(chooseBackup(found, { ...newest, store: 'other' })).toMatchObject({
-      refused: 'There is no finished backup of other.',
-    });
+  it.each([
+    [{}, '30 is corrupt'],
+    [{ isPrefixRestore: true, at: 35 }, '30 is corrupt'],
+    [{ backup: '30' }, '30 is corrupt'],
+    [{ backup: '20' }, 'at 20s'],
+    [{ isPrefixRestore: true, at: 25 }, 'at 20s'],
+  ])('does not skip an unreadable backup: %j', (wanted, expected) => {
+    expect(chosen({ 'shop/a': { backups: [20], unreadable: [10, 30] } }, wanted)).toContain(expected);
   });
 });
 
-describe('a store of which there was a copy', () => {
-  const of = (life: string, id: string): StoredBackup => ({
-    ...backup(id),
-    folder: `shop/${life}/backups/${id}`,
+describe('selection among clusters', () => {
+  const target = { 'shop/a': { backups: [30] }, 'bank/b': { backups: [20, 30], unreadable: [40] } };
+
+  it.each([
+    [{}, 'bank (last written 40s), shop (last written 30s)'],
+    [{ store: 'shop' }, 'shop/a/backups/30'],
+    [{ store: 'other' }, 'There is no finished backup of other. The target has backups of bank, shop.'],
+    [{ defaultStore: 'shop' }, 'shop/a/backups/30'],
+    [{ defaultStore: 'other' }, '2 clusters'],
+    [{ defaultStore: 'shop', store: 'bank' }, '40 is corrupt'],
+    [{ defaultStore: 'shop', backup: '20' }, 'bank/b/backups/20'],
+    [{ backup: '30' }, '--backup: shop/a/backups/30, bank/b/backups/30'],
+    [{ backup: 'bank/b/backups/30' }, 'bank/b/backups/30 at 30s'],
+  ])('%j: %s', (wanted, expected) => {
+    expect(chosen(target, wanted)).toContain(expected);
   });
 
-  it('is not guessed where both went on', () => {
-    const found = [of('copy', '5'), of('first', '4'), of('copy', '3'), of('first', '2')];
-    const refused = chooseBackup(found, newest);
-    expect(refused).toMatchObject({
-      refused: expect.stringContaining('shop/copy/backups/5 or shop/first/backups/4'),
-    });
-    expect(chooseBackup(found, { ...newest, backup: 'shop/first/backups/4' })).toBe(found[1]);
+  it('counts a cluster whose manifests are all unreadable', () => {
+    expect(chosen({ 'shop/a': { backups: [10] }, 'bank/b': { unreadable: [5] } })).toContain('2 clusters');
   });
 
-  it('is the one that goes on where the other has ended', () => {
-    const found = [of('second', '5'), of('second', '4'), of('first', '3'), of('first', '2')];
-    expect(chooseBackup(found, newest)).toBe(found[0]);
-  });
-});
-
-describe('where the manifest of a newer backup cannot be read', () => {
-  const found = [backup('2'), backup('1')];
-
-  it('an older one is not taken in silence', () => {
-    const newer = ['shop/life/backups/3'];
-    expect(chooseBackup(found, newest, newer)).toMatchObject({
-      refused: expect.stringContaining('shop/life/backups/3'),
-    });
-    expect(chooseBackup(found, { ...newest, backup: '2' }, newer)).toBe(found[0]);
-  });
-
-  it('those before it, and of other stores, are no matter', () => {
-    expect(chooseBackup(found, newest, ['shop/life/backups/1', 'bank/life/backups/3'])).toBe(found[0]);
+  it('ignores the default cluster until it has a backup', () => {
+    expect(chosen({ 'shop/a': { backups: [10] } }, { defaultStore: 'new' })).toBe('shop/a/backups/10 at 10s');
   });
 });
 
-describe('a backup that is named', () => {
-  it('is not guessed where several stores have one of that time', () => {
-    const found = [backup('3', 'shop'), backup('3', 'bank')];
-    expect(chooseBackup(found, { ...newest, backup: '3' })).toMatchObject({
-      refused: expect.stringContaining('shop/life/backups/3, bank/life/backups/3'),
-    });
-    expect(chooseBackup(found, { store: 'bank', backup: '3' })).toBe(found[1]);
-    expect(chooseBackup(found, { ...newest, backup: 'bank/life/backups/3' })).toBe(found[1]);
+describe('selection among timelines', () => {
+  const production = { backups: [10], marks: [9, 15, 25, 40] };
+
+  it.each([
+    ['has the newest backup', { backups: [20], marks: [19, 21] }],
+    ['outlives production', { backups: [20], marks: [19, 50] }],
+    ['has no log', { backups: [20] }],
+    ['has only a corrupt manifest', { unreadable: [20] }],
+  ])('refuses to choose if a clone %s', (_name, clone) => {
+    const target = { 'shop/production': production, 'shop/clone': clone };
+    for (const wanted of [
+      {},
+      { at: 25 },
+      { isPrefixRestore: true },
+      { store: 'shop' },
+      { defaultStore: 'shop' },
+    ])
+      expect(chosen(target, wanted)).toMatch(/^(?=.*production \(9s to 40s\))(?=.*clone \()/);
+    expect(chosen(target, { store: 'production' })).toBe('shop/production/backups/10 at 40s');
+    expect(chosen(target, { at: 15 })).toBe('shop/production/backups/10 at 15s');
   });
 
-  it('is refused, as the newest is, where a later release has written its data', () => {
-    const later = backup('3');
-    later.manifest.dataFormat = newestFormat + 1;
-    for (const wanted of [newest, { ...newest, backup: '3' }])
-      expect(chooseBackup([later, backup('2')], wanted)).toMatchObject({
-        refused: expect.stringContaining('release 9'),
-      });
+  it('follows a restored cluster, also after an earlier fork', () => {
+    const target = {
+      'shop/a': production,
+      'shop/clone': { backups: [20] },
+      'shop/b': { backups: [50], marks: [49, 60] },
+    };
+    expect(chosen(target)).toBe('shop/b/backups/50 at 60s');
+  });
+
+  it('does not fall back to the previous timeline if the newest has no usable backup', () => {
+    expect(chosen({ 'shop/a': production, 'shop/b': { marks: [50] } })).toContain(
+      'cannot be reached from a backup',
+    );
+    expect(chosen({ 'shop/a': production, 'shop/b': { unreadable: [50] } })).toBe('50 is corrupt');
   });
 });
 

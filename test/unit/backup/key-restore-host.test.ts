@@ -37,7 +37,14 @@ function start(parts: KeyPart[], failure?: KeyReaderFailure) {
       startReader: () => ({
         begin: (task) => {
           tasks.push(task);
-          return Promise.resolve({ id: '2026', clusterId: 'kv', instantMs: 5, partitions: 8 });
+          return Promise.resolve({
+            id: '2026',
+            clusterId: 'kv',
+            instantMs: 5,
+            folder: '',
+            hasLog: false,
+            partitions: 8,
+          });
         },
         next: () => {
           const part = parts.shift() ?? null;

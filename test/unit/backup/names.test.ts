@@ -81,7 +81,7 @@ it('a manifest that is not whole is refused with a sentence', () => {
       return error instanceof BadManifest ? error.message : 'another error';
     }
   };
-  expect(refusal(text.slice(0, -1))).toContain('cut short');
+  expect(refusal(text.slice(0, -1))).toContain('truncated');
   expect(refusal(JSON.stringify({ ...manifest, format: 2 }))).toContain('format 2');
   expect(refusal(JSON.stringify({ ...manifest, files: [{ ...file, name: '../a' }] }))).toContain('files');
   expect(refusal(JSON.stringify({ ...manifest, mark: {} }))).toContain('mark');

@@ -6,7 +6,6 @@ import {
   formatInstant,
   instantAt,
   lastBefore,
-  newestAfter,
   parseInstant,
   restorableRanges,
 } from '../../../core/backup/restorable.js';
@@ -32,6 +31,8 @@ function stretch(sinceSeq: number, ...instants: number[]): LogStretch {
   const partitions = [0, 1].map((partition) => [5, last, partition === 0 ? sinceSeq : 0]);
   return { folder: 'shop/life', marks, last: { wallMs: last, fromEpoch: 8, partitions } as LogMark };
 }
+
+const newestAfter = (base: StoredBackup, log: LogStretch[]) => lastBefore([base], log, Infinity);
 
 const stretches = [stretch(30, 35, 40, 50), stretch(5, 10, 15, 20)];
 const backups = [backup(45), backup(33), backup(25), backup(12)];
@@ -70,6 +71,14 @@ describe('what can be restored', () => {
     expect(newestAfter(backup(60), stretches)).toMatchObject({ wallMs: 60, mark: null });
   });
 
+  it('excludes the log after a backup once retention has pruned its start', () => {
+    const { last, ...pruned } = stretch(0, 35, 40, 50);
+    expect(restorableRanges([backup(38), backup(12)], [{ ...pruned, last: { ...last, first: 1 } }])).toEqual([
+      { fromMs: 12, toMs: 12 },
+      { fromMs: 38, toMs: 50 },
+    ]);
+  });
+
   it('never goes over a gap, a loss that was accepted, or into another life', () => {
     const others = [
       backup(25),
@@ -77,7 +86,7 @@ describe('what can be restored', () => {
       backup(45, {}, 'shop/other'),
       backup(45, { outcome: 'partial' }),
     ];
-    const marksAfter = () => others.map((other) => newestAfter(other, [stretch(30, 50)]).mark?.wallMs);
+    const marksAfter = () => others.map((other) => newestAfter(other, [stretch(30, 50)])?.mark?.wallMs);
     expect(marksAfter()).toEqual([undefined, undefined, undefined, undefined]);
     breakRule('log-without-gaps');
     expect(marksAfter()).toEqual([50, 50, undefined, undefined]);

@@ -40,6 +40,7 @@ export interface Sketch {
   settled?: boolean;
   noRing?: boolean;
   rejectedConfiguration?: ClusterStatus['rejectedConfiguration'];
+  awaited?: string;
   zones?: Record<string, string>;
   claims?: VolumeClaim[];
   claimServers?: StatefulSet[];
@@ -78,8 +79,8 @@ export function observed(sketch: Sketch): Observation {
         partitionCount: total,
         replicationFactor: 3,
         phase: '',
-        awaited: 'something',
         rejectedConfiguration: sketch.rejectedConfiguration,
+        awaited: sketch.awaited ?? 'something',
         workers: workers.map((worker, ordinal) => statusOf(worker, ordinal)),
         partitions: noRing
           ? noPartitions

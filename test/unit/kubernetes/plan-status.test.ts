@@ -1,5 +1,6 @@
 /** What users are told of replication while replicas move, and what the rollout goes by. */
 import { describe, expect, it } from '@jest/globals';
+import { failureText, permanentFailure } from '../../../core/backup/restore-message.js';
 import { planCluster } from '../../../operator/kubernetes/plans/plan-cluster.js';
 import { planStatus } from '../../../operator/kubernetes/plans/plan-status.js';
 import { observed } from './observed.js';
@@ -49,6 +50,23 @@ describe('the status', () => {
       full: 'False',
       bad: 'True',
     });
+  });
+});
+
+describe('a restore', () => {
+  it('is reported as failed and degraded after a permanent error', () => {
+    const awaited = failureText('kv-worker-0', permanentFailure('p003 is missing.'));
+    expect(told({ noRing: true, awaited })).toMatchObject({
+      phase: 'Restore failed',
+      message: 'p003 is missing.',
+      bad: 'True',
+      degraded: 'p003 is missing.',
+    });
+  });
+
+  it('keeps waiting after a transient error', () => {
+    const awaited = failureText('kv-worker-0', 'connection refused');
+    expect(told({ noRing: true, awaited })).toMatchObject({ phase: 'Creating', bad: 'False' });
   });
 });
 

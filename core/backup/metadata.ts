@@ -1,0 +1,121 @@
+/**
+ * Encoding of backup metadata: JSON objects with a checksum.
+ *
+ * The `checksum` member is the CRC-32 of all other members, serialized as compact ASCII JSON. It therefore
+ * covers members that this release does not know, and readers that predate it ignore it. It detects
+ * accidental corruption, not tampering.
+ */
+
+/** A manifest, mark or pointer is corrupt or has an unsupported format. */
+export class BadManifest extends Error {
+  override readonly name = 'BadManifest';
+}
+
+export type Check = (value: unknown) => boolean;
+
+export interface MetadataSchema {
+  /** The subject of error messages, such as "The manifest". */
+  subject: string;
+  format: number;
+  /** Validators by member name. */
+  checks: Record<string, Check>;
+  /**
+   * The members that were written before checksums were introduced. Never extend this list. A document
+   * without a checksum is rejected if it has any other member, so corrupting the name `checksum` cannot
+   * disable it.
+   */
+  uncheckedMembers: readonly string[];
+}
+
+type Fields = Record<string, unknown>;
+
+/** The largest value that `Date` can represent, in milliseconds. */
+const timeMax = 8.64e15;
+
+export const isText: Check = (value) => typeof value === 'string';
+export const isCount: Check = (value) => Number.isSafeInteger(value) && (value as number) >= 0;
+export const isTime: Check = (value) => typeof value === 'number' && Math.abs(value) <= timeMax;
+export const isListOf =
+  (isItem: Check): Check =>
+  (value) =>
+    Array.isArray(value) && value.every(isItem);
+
+export function hasFields(checks: Record<string, Check>): Check {
+  return (value) => isObject(value) && invalidField(value, checks) === undefined;
+}
+
+function isObject(value: unknown): value is Fields {
+  return typeof value === 'object' && value !== null && !Array.isArray(value);
+}
+
+function invalidField(value: Fields, checks: Record<string, Check>): string | undefined {
+  return Object.keys(checks).find((name) => checks[name]?.(value[name]) !== true);
+}
+
+/**
+ * Serializes a document as ASCII JSON and adds its checksum.
+ *
+ * @param indent - Spaces per nesting level. It does not affect the checksum.
+ */
+export function encodeMetadata(document: object, indent = 0): Uint8Array {
+  const text = asciiText({ ...document, checksum: checksumOf(document) }, indent);
+  return Uint8Array.from(text, (character) => character.charCodeAt(0));
+}
+
+/**
+ * Parses and validates a document. The result does not include the checksum.
+ *
+ * @throws {@link BadManifest} if the text is not an intact document of this schema.
+ */
+export function parseMetadata(text: string, schema: MetadataSchema): object {
+  const { subject, format, checks, uncheckedMembers } = schema;
+  const corrupt = (reason: string) => new BadManifest(`${subject} is corrupt: ${reason}.`);
+  let value: unknown;
+  try {
+    value = JSON.parse(text);
+  } catch {
+    throw corrupt('it is truncated or is not JSON');
+  }
+  if (!isObject(value)) throw corrupt('it is not a JSON object');
+  const { checksum, ...document } = value;
+  if (checksum !== undefined && !hasChecksum(document, checksum))
+    throw corrupt('its checksum does not match');
+  if (typeof document.format === 'number' && document.format !== format)
+    throw new BadManifest(
+      `${subject} has format ${document.format}, but this release reads format ${format}.`,
+    );
+  if (checksum === undefined && Object.keys(document).some((name) => !uncheckedMembers.includes(name)))
+    throw corrupt('its checksum is missing');
+  const invalid = invalidField(document, { format: isCount, ...checks });
+  if (invalid !== undefined) throw corrupt(`the field "${invalid}" is invalid`);
+  return document;
+}
+
+function hasChecksum(document: object, checksum: unknown): boolean {
+  try {
+    return checksum === checksumOf(document);
+  } catch {
+    // The document is nested too deeply to be serialized.
+    return false;
+  }
+}
+
+function asciiText(document: object, indent: number): string {
+  const escape = (character: string) => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`;
+  return JSON.stringify(document, null, indent).replace(/[^\n -~]/g, escape);
+}
+
+/** Lookup table of the CRC-32 used by gzip. `core` cannot import the implementation in `node:zlib`. */
+const crcTable = Uint32Array.from({ length: 256 }, (_, byte) => {
+  let crc = byte;
+  for (let bit = 0; bit < 8; bit += 1) crc = (crc & 1) === 1 ? 0xedb88320 ^ (crc >>> 1) : crc >>> 1;
+  return crc;
+});
+
+function checksumOf(document: object): string {
+  const text = asciiText(document, 0);
+  let crc = ~0;
+  for (let at = 0; at < text.length; at += 1)
+    crc = (crcTable[(crc ^ text.charCodeAt(at)) & 0xff] ?? 0) ^ (crc >>> 8);
+  return `crc32:${(~crc >>> 0).toString(16).padStart(8, '0')}`;
+}

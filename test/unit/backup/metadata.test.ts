@@ -1,0 +1,128 @@
+/** Checksums of manifests and marks, and their parsers on hostile input. */
+import { Readable } from 'node:stream';
+import { crc32 } from 'node:zlib';
+import { describe, expect, it } from '@jest/globals';
+import { encodeLogMark, parseLogMark } from '../../../core/backup/log-mark.js';
+import type { LogMark } from '../../../core/backup/log-mark.js';
+import { BadManifest, encodeManifest, parseManifest } from '../../../core/backup/manifest.js';
+import type { Manifest } from '../../../core/backup/manifest.js';
+import { encodeMetadata } from '../../../core/backup/metadata.js';
+import { verifyTarget } from '../../../node/backup/verify.js';
+import { logMarkName } from '../../../core/backup/names.js';
+import { sha256Of, TargetFailure } from '../../../node/backup/target.js';
+import type { Target } from '../../../node/backup/target.js';
+import { failedMutations } from '../../support/json-mutations.js';
+
+const file = {
+  name: 'p000-1-a.sqlite.gz.age',
+  partitions: [0],
+  bytes: 1,
+  sha256: sha256Of(Buffer.from('x')),
+  rows: 1,
+};
+const manifest: Manifest = {
+  ...{ format: 1, release: '0', clusterId: 'c', life: 'l', id: 'i', outcome: 'good', reason: 'K\u00e4se' },
+  ...{ begunAtMs: 1, endedAtMs: 2, keepUntilMs: 0, dataFormat: 2, partitionCount: 1, highestEpoch: 9 },
+  ...{ mark: { wallMs: 1 }, partitions: [{ partition: 0, epoch: 1, seq: 1 }] },
+  files: [{ ...file, kind: 'partition', seq: 1 }],
+};
+const mark: LogMark = {
+  ...{ format: 1, release: '0', number: 1, first: 1, sinceMs: 5, fromEpoch: 1, branch: 0, wallMs: 5 },
+  ...{ dataFormat: 2, highestEpoch: 9, partitions: [[1, 50, 0]], files: [file] },
+};
+const textOf = (bytes: Uint8Array) => Buffer.from(bytes).toString();
+const paths = {
+  manifest: 'c/l/backups/i/manifest.json',
+  mark: `c/l/log/${logMarkName(1, new Date(5).toISOString(), 'a')}`,
+};
+
+/** An encrypted archive whose manifest or mark has the given content. */
+function targetWith(kind: keyof typeof paths, text: string): Target {
+  const files = new Map([
+    [`c/l/backups/i/${file.name}`, 'x'],
+    [`c/l/log/${file.name}`, 'x'],
+    [paths.manifest, JSON.stringify(manifest)],
+    [paths.mark, JSON.stringify(mark)],
+    [paths[kind], text],
+  ]);
+  return {
+    description: 'memory',
+    list: () => Readable.from([...files.keys()].map((name) => ({ name, bytes: 1, changedAtMs: 0 }))),
+    get: (name) =>
+      files.has(name)
+        ? Promise.resolve(Readable.from([Buffer.from(files.get(name) ?? '')]))
+        : Promise.reject(new TargetFailure('missing', name)),
+    put: () => Promise.reject(new Error('read-only')),
+    delete: () => Promise.reject(new Error('read-only')),
+  };
+}
+
+describe.each([
+  {
+    kind: 'manifest' as const,
+    document: manifest,
+    encoded: encodeManifest(manifest),
+    parse: parseManifest,
+  },
+  {
+    kind: 'mark' as const,
+    document: mark,
+    encoded: encodeLogMark(mark, 'c/l'),
+    parse: parseLogMark,
+  },
+])('$kind', ({ kind, document, encoded, parse }) => {
+  const original = parse(textOf(encoded));
+
+  /** Returns whether the text is rejected. Any error other than BadManifest fails the test. */
+  function isRejected(text: string): boolean {
+    try {
+      parse(text);
+      return false;
+    } catch (error) {
+      if (error instanceof BadManifest) return true;
+      throw error;
+    }
+  }
+
+  it('is read with and without a checksum', () => {
+    expect(original).toMatchObject({ ...document });
+    expect(parse(JSON.stringify(document))).toEqual(document);
+  });
+
+  it('keeps format 1 and has a standard CRC-32 of its compact JSON', () => {
+    const { checksum, ...rest } = JSON.parse(textOf(encoded)) as Record<string, unknown>;
+    const compact = JSON.stringify(rest).replace('\u00e4', '\\u00e4');
+    expect([rest.format, checksum]).toEqual([1, `crc32:${crc32(compact).toString(16).padStart(8, '0')}`]);
+  });
+
+  it('protects fields that this release does not know', () => {
+    const text = textOf(encodeMetadata({ ...document, future: { count: 1 } }));
+    expect([isRejected(text), isRejected(text.replace('"count":1', '"count":3'))]).toEqual([false, true]);
+  });
+
+  it('rejects every truncation, and every bit flip that changes its meaning', () => {
+    const accepted = new Set<string>();
+    for (let at = 0; at < encoded.length; at += 1) {
+      const flips = [0, 1, 2, 3, 4, 5, 6, 7].map((bit) => encoded.with(at, (encoded[at] ?? 0) ^ (1 << bit)));
+      for (const text of [encoded.subarray(0, at), ...flips].map(textOf))
+        if (!isRejected(text) && JSON.stringify(parse(text)) !== JSON.stringify(original)) accepted.add(text);
+    }
+    expect([...accepted]).toEqual([]);
+  });
+
+  it('rejects every JSON type in every field by its checksum', async () => {
+    const check = (text: string) => isRejected(text) || expect(parse(text)).toEqual(original);
+    expect(await failedMutations(JSON.parse(textOf(encoded)), check)).toEqual([]);
+  });
+
+  it('without a checksum, never crashes the parser or verify, whatever type a field has', async () => {
+    const verify = (text: string) =>
+      verifyTarget(targetWith(kind, text), { store: '', backup: '', all: true, workFolder: '' });
+    expect(await verify(JSON.stringify(document))).toMatchObject({ problems: [] });
+    const check = async (text: string) => {
+      const { problems } = await verify(text);
+      if (isRejected(text)) expect(problems).not.toEqual([]);
+    };
+    expect(await failedMutations(document, check)).toEqual([]);
+  });
+});
