@@ -1,0 +1,50 @@
+/** Runs each reader of a backup target in process. The private key is taken from the environment. */
+import { archivedVersions } from '../../node/backup/archived-history.js';
+import { BackupCatalog } from '../../node/backup/backup-catalog.js';
+import { FolderTarget } from '../../node/backup/folder-target.js';
+import { openTarget } from '../../node/backup/open-target.js';
+import type { WantedInstant } from '../../node/backup/store-at.js';
+import { verifyTarget } from '../../node/backup/verify.js';
+import type { VerifyOptions } from '../../node/backup/verify.js';
+import { KeySource } from '../../node/restore/key-source.js';
+import { newFolder } from '../storage/folder.js';
+import * as recorded from './recorded-archive.js';
+
+/** The scratch directory. The importing test removes it. */
+export const work = newFolder('memory');
+
+export const restore = (folder: string, wanted: Partial<WantedInstant> = {}) =>
+  recorded.restoredData(folder, wanted, work);
+export const messageOf = (error: unknown) => (error as Error).message;
+
+export async function verify(folder: string, options: Partial<VerifyOptions> = {}, hasKey = true) {
+  const target = hasKey ? await openTarget({ folder }) : new FolderTarget(folder);
+  return verifyTarget(target, { store: '', backup: '', all: false, workFolder: work, ...options });
+}
+
+export async function restorePrefix(target: string, atMs: number | null): Promise<Record<string, unknown>> {
+  const task = { target, store: '', backup: '', atMs, prefix: 'data/', from: 0, workFolder: work };
+  const source = await KeySource.open(task, Date.now);
+  const data: Record<string, unknown> = {};
+  try {
+    for await (const { rows } of source.parts()) for (const { key, value } of rows) data[key] = value;
+  } finally {
+    await source.close();
+  }
+  return data;
+}
+
+export async function historyOf(folder: string): Promise<string[]> {
+  const catalog = await BackupCatalog.open(await openTarget({ folder }));
+  const values: string[] = [];
+  for await (const { value } of archivedVersions(catalog, { store: '' }, Buffer.from('data/page'), work))
+    values.push(Buffer.from(value).toString());
+  return values;
+}
+
+/** Returns the request that an error message suggests. */
+export function suggestion(message: string): { backup: string; at: number } {
+  const [, backup = '', at = ''] =
+    /latest intact recovery point.* --backup (\S+) --at (\S+)/.exec(message) ?? [];
+  return { backup, at: Date.parse(at) };
+}
