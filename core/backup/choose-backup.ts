@@ -229,8 +229,6 @@ export function rangesText(ranges: readonly RestorableRange[], time: TimeFormat)
   if (ranges.length === 0) return 'none.';
   const newest = ranges
     .slice(-rangesShownMax)
-    .map(({ fromMs, toMs }) =>
-      fromMs === toMs ? time(toMs) : `from ${time(fromMs)} to ${time(toMs)}`,
-    );
+    .map(({ fromMs, toMs }) => (fromMs === toMs ? time(toMs) : `from ${time(fromMs)} to ${time(toMs)}`));
   return `${newest.join('; ')}.`;
 }
