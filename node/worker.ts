@@ -290,7 +290,8 @@ export class Worker implements WorkerInbox, LocalReplicas {
     if (request.type === 'backup') return this.options.archives?.order(controller, request.order);
     if (request.type === 'log') return this.options.archives?.orderLog(controller, request.order);
     if (request.type === 'keyRestore') return this.options.keyRestores?.order(controller, request.order);
-    if (request.type === 'mark' && request.step === 'hold') this.beforeCut();
+    const startsCut = request.type === 'longHold' || (request.type === 'mark' && request.step === 'hold');
+    if (startsCut) this.beforeCut();
     this.run(this.machine.controllerRequest(this.instant(), controller, request));
   }
 
