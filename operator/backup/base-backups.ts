@@ -19,8 +19,9 @@ export interface BaseBackupsOptions {
 
 const surveyEveryMs = 3_600_000;
 const surveyAgainMs = 30_000;
-/** Minimum time between two base backups, so that repeated gaps do not cause continuous backups. */
-const baseEveryMs = 1_800_000;
+/** Bounds of the backoff between base backups, which keeps repeated gaps from causing continuous backups. */
+const backoffMinMs = 30_000;
+const backoffMaxMs = 1_800_000;
 const deadlineMs = 6 * 3_600_000;
 /** The first backup during an outage. The interval then doubles, which limits load and storage. */
 const outageBackupFirstMs = 300_000;
@@ -33,6 +34,7 @@ export class BaseBackups {
   private isSurveying = false;
   private isStopped = false;
   private backupAllowedAt = -Infinity;
+  private backoffMs = backoffMinMs;
   /** The ID of a base backup that must be superseded, although it exists. */
   private obsoleteId: string | null = null;
   private outage: { backupAt: number; intervalMs: number; hasBackup: boolean } | null = null;
@@ -134,8 +136,10 @@ export class BaseBackups {
     if (oldest !== undefined && this.archive.baseId !== this.obsoleteId) return;
     const now = clock.now();
     this.surveyAt = Math.max(now + surveyAgainMs, this.backupAllowedAt);
-    if (now >= this.backupAllowedAt && this.begin('the log archive needs a base backup'))
-      this.backupAllowedAt = now + baseEveryMs;
+    if (now < this.backupAllowedAt || !this.begin('the log archive needs a base backup')) return;
+    const isRepeated = now - this.backupAllowedAt < backoffMaxMs;
+    this.backoffMs = isRepeated ? Math.min(2 * this.backoffMs, backoffMaxMs) : backoffMinMs;
+    this.backupAllowedAt = now + this.backoffMs;
   }
 
   private begin(reason: string): boolean {
