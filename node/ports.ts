@@ -25,7 +25,7 @@ import type { ChangesOutcome, ChangesRead } from '../core/protocol/changes.js';
 import type { HistoryQuery, HistoryResult, PastOutcome, PastRead } from '../core/protocol/history.js';
 import type { RangeQuery, RangeResult } from '../core/protocol/range-query.js';
 import type { RangeOutcome, RangeRead, TableRange } from '../core/protocol/range-read.js';
-import type { RememberedReply } from '../core/replication/primary/writes.js';
+import type { RememberedReply } from '../core/replication/primary/idempotency.js';
 import type { ReadRight } from '../core/replication/primary/read-lease.js';
 import type { Member, RingRecord, WorkerId } from '../core/ring/ring-record.js';
 import type { Clock } from '../platform/time/clock.js';
@@ -68,7 +68,8 @@ export interface Table {
   valueBytes(partition: number, key: Uint8Array): number;
   /** As one view of the table shows it. `corrupt`: the checksum of a row in it differs. */
   readRange(partition: number, read: RangeRead): TableRange | 'corrupt';
-  getReply(partition: number, idempotencyKey: string): RememberedReply | null;
+  /** Returns the newest idempotency record that has the same scope as `recordId`. */
+  getReply(partition: number, recordId: string): RememberedReply | null;
   /**
    * Applies entries that follow what is applied; `done` when reads see them (not yet synced). `full`: no
    * room, nothing done. `dataFormat`: the newest that the ring allows in the file.

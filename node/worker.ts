@@ -31,6 +31,7 @@ import { holds } from '../core/rules.js';
 import { Checkpoints } from './checkpoints.js';
 import { ControllerRelay } from './controller-relay.js';
 import { EffectRunner } from './effect-runner.js';
+import { lookUpIdempotency } from './idempotency-lookup.js';
 import type { LocalReplicas, WorkerInbox, WorkerOptions } from './ports.js';
 import { StoredKeys } from './stored-keys.js';
 import { TurnBudget } from './turn-budget.js';
@@ -180,9 +181,8 @@ export class Worker implements WorkerInbox, LocalReplicas {
     if (operation.type === 'transaction') return this.transact(partition, epoch, operation, done);
     const version = this.stored.version(partition, operation);
     if (version === 'corrupt') return done(corrupt);
-    const { idempotencyKey } = operation;
-    const reply = idempotencyKey === '' ? null : this.options.table.getReply(partition, idempotencyKey);
-    const stored: Stored = { version, reply };
+    const idempotency = lookUpIdempotency(this.options.table, partition, operation);
+    const stored: Stored = { version, idempotency };
     if (operation.type === 'delete' && operation.mayHaveTies === true) {
       const marks = this.stored.marksOf(partition, [operation.key]);
       if (marks === 'corrupt') return done(corrupt);
@@ -201,9 +201,8 @@ export class Worker implements WorkerInbox, LocalReplicas {
     if (rows === 'corrupt') return done(corrupt);
     if (rows === null) return done(malformed);
     if (rows === 'long') return done(longQueue);
-    const { idempotencyKey } = operation;
-    const reply = idempotencyKey === '' ? null : this.options.table.getReply(partition, idempotencyKey);
-    const stored = { version: null, reply, rows };
+    const idempotency = lookUpIdempotency(this.options.table, partition, operation);
+    const stored = { version: null, idempotency, rows };
     this.run(this.machine.write(this.instant(), partition, epoch, operation, stored, done));
   }
 

@@ -53,13 +53,14 @@ export interface EntryContent {
   created: boolean;
   key: Uint8Array;
   contentType: string;
+  /** The ID of the entry's idempotency record (see `idempotency.ts`); '' if it has none. */
   idempotencyKey: string;
-  /** Of the request that the idempotency key stands for (`requestDigest`). */
+  /** The `requestDigest` of an unscoped record; otherwise 0. */
   digest: number;
   value: Uint8Array;
 }
 
-/** Tells two requests with one idempotency key apart. */
+/** Returns the checksum by which unscoped idempotency records identify a request. It can be forged. */
 export function requestDigest(operation: WriteOperation, checksum: Checksum): number {
   const rest = `${operation.type} ${JSON.stringify(operation.precondition)} ${operation.contentType}`;
   const head = new Uint8Array(operation.key.length + rest.length);

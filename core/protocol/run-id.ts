@@ -18,11 +18,21 @@ import { holds } from '../rules.js';
  * backups, and in what is restored from one. `acl`: it takes the document of who may do what, or sends it.
  * `cfg`: a controller accepts reports of rejected configuration.
  * `rpo`: a worker accepts the `prune`, `checkedMark` and `longHold` requests.
+ * `idem`: a worker reads scoped idempotency records (`idempotency.ts`).
  */
-export type Ability = 'orders' | 'format2' | 'ask' | 'backup' | 'acl' | 'cfg' | 'rpo';
+export type Ability = 'orders' | 'format2' | 'ask' | 'backup' | 'acl' | 'cfg' | 'rpo' | 'idem';
 
 /** Of this release. */
-export const ownAbilities: readonly Ability[] = ['orders', 'format2', 'ask', 'backup', 'acl', 'cfg', 'rpo'];
+export const ownAbilities: readonly Ability[] = [
+  'orders',
+  'format2',
+  'ask',
+  'backup',
+  'acl',
+  'cfg',
+  'rpo',
+  'idem',
+];
 
 const separator = '.';
 const homeMark = '@';

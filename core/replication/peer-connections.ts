@@ -37,6 +37,7 @@ export class PeerConnections {
     const share = new StreamShare(() => context.queuedTo(run.id));
     const peer = { run, isRemembered, heardAt: context.now, clock, share, ...told, ...standing };
     context.peers.set(run.id, peer);
+    context.writesScopedRecords = null;
     this.heartbeat.tellPeers();
     if (seen !== undefined) {
       const { storeId, bootCount, runId } = seen;

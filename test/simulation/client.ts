@@ -146,7 +146,7 @@ export class SimulatedClient {
   /** Repeated while its outcome is not learnt, as long as the store remembers its name. */
   private transact(asked: Asked, tries: number, done: () => void): void {
     const { operation, checker } = asked;
-    this.world.repeats.asked(operation.idempotencyKey, '');
+    this.world.repeats.asked(operation, '');
     this.ask<WriteOutcome>(
       this.chooseRun(),
       (target, reply) => target.gateway.write({ ...operation }, reply),
@@ -249,7 +249,6 @@ export class SimulatedClient {
   /** One write, and the same again while its outcome is unknown and it carries an idempotency key. */
   write(wanted: WriteCall, tries: number, done: (call: WriteCall) => void, run?: WorkerRun): void {
     const call = { ...wanted, invokedAt: this.world.scheduler.now };
-    this.world.repeats.asked(call.idempotencyKey, call.key);
     const operation: WriteOperation = {
       type: call.kind,
       key: keyBytes(call.key),
@@ -261,6 +260,7 @@ export class SimulatedClient {
       precondition: call.precondition,
       idempotencyKey: call.idempotencyKey,
     };
+    this.world.repeats.asked(operation, call.key);
     this.ask<WriteOutcome>(
       run ?? this.chooseRun(),
       (target, reply) => target.gateway.write(operation, reply),

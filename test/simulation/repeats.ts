@@ -3,6 +3,8 @@
  * time in which any worker was awake; whoever repeats a request within it must not have it applied again.
  */
 import type { Limits } from '../../core/limits.js';
+import type { WriteOperation } from '../../core/protocol/operation.js';
+import { recordIdOf } from '../../node/idempotency-lookup.js';
 import type { World } from './world.js';
 
 const lookEveryMs = 50;
@@ -23,6 +25,8 @@ export class Repeats {
   /** Keys for which a request was applied again when its time was over: nobody can checker them. */
   readonly unchecked = new Set<string>();
   private readonly requests = new Map<string, Request>();
+  /** Maps the record IDs in log entries to idempotency keys. */
+  private readonly idempotencyKeys = new Map<string, string>();
   private awakeMs = 0;
   private awakeAt = 0;
 
@@ -37,8 +41,10 @@ export class Repeats {
     });
   }
 
-  asked(idempotencyKey: string, key: string): void {
+  asked(operation: WriteOperation, key: string): void {
+    const { idempotencyKey } = operation;
     if (idempotencyKey === '' || this.requests.has(idempotencyKey)) return;
+    this.idempotencyKeys.set(recordIdOf(operation), idempotencyKey);
     this.requests.set(idempotencyKey, { key, askedAt: this.awakeMs });
   }
 
@@ -48,7 +54,8 @@ export class Repeats {
   }
 
   /** A request was committed a second time. False if that must not be. */
-  mayBeCommittedAgain(idempotencyKey: string): boolean {
+  mayBeCommittedAgain(recordId: string): boolean {
+    const idempotencyKey = this.idempotencyKeys.get(recordId) ?? recordId;
     const request = this.requests.get(idempotencyKey);
     if (request === undefined || this.isRemembered(idempotencyKey, 0) || this.isNeverLate()) return false;
     this.unchecked.add(request.key);

@@ -3,8 +3,10 @@ import Database from 'better-sqlite3';
 import { crc32 } from 'node:zlib';
 import type { Entry } from '../../core/protocol/entry.js';
 import { newestFormat, plainFormat } from '../../core/ring/ring-record.js';
+import { recordIdOf } from '../../node/idempotency-lookup.js';
 import { TableFile } from '../../node/storage/table/table-file.js';
 import { TableScrub } from '../../node/storage/table/table-scrub.js';
+import { put } from '../unit/replication/sample-entries.js';
 import { entry } from './entries.js';
 
 const limits = { idempotencyMs: 1_000, idempotencyKeysPerPartitionMax: 3, idempotencyLeastMs: 100 };
@@ -49,6 +51,7 @@ describe('remembered replies in blocks', () => {
     expect(blocksIn(table)).toBe(2);
     expect(['a', 'b', 'c', 'd'].map((key) => seqOf(table, key))).toEqual([1, 3, 5, null]);
     expect(table.getReply(1, 'b')).toEqual({
+      idempotencyKey: 'b',
       version: { epoch: 5, seq: 3 },
       created: true,
       kind: 'put',
@@ -65,6 +68,16 @@ describe('remembered replies in blocks', () => {
     expect(['a', 'b', 'c'].map((key) => seqOf(table, key))).toEqual([1, 3, 5]);
     write(table, [entry(5, 6, { logTime: 6_001 })]);
     expect(['a', 'b', 'c'].map((key) => seqOf(table, key))).toEqual([null, 3, 5]);
+  });
+
+  it.each([plainFormat, newestFormat])('are found by scope, whatever the fingerprint (format %d)', (format) => {
+    const table = open();
+    const idOf = (key: string, value: string) =>
+      recordIdOf({ ...put(key), value: Buffer.from(value), idempotencyKey: 'i' });
+    write(table, [keyed(1, idOf('a', '1')), keyed(2, idOf('b', '1')), keyed(3, 'i')], format);
+    expect(table.getReply(1, idOf('a', '2'))?.idempotencyKey).toBe(idOf('a', '1'));
+    const ids = [idOf('a', '1'), idOf('b', '2'), idOf('c', '1'), 'i'];
+    expect(ids.map((id) => seqOf(table, id))).toEqual([1, 2, null, 3]);
   });
 
   it('are forgotten by age and number, but no young one', () => {

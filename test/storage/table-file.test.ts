@@ -130,6 +130,7 @@ describe('TableFile', () => {
     const first = entry(5, 1, { idempotencyKey: 'i', created: false, digest: 9, logTime: 5_000 });
     table.apply([{ partition: 1, entries: [first] }]);
     expect(table.getReply(1, 'i')).toEqual({
+      idempotencyKey: 'i',
       version: { epoch: 5, seq: 1 },
       created: false,
       kind: 'put',

@@ -5,7 +5,8 @@
 import { assert } from '../../assert.js';
 import type { EntryContent } from '../../protocol/entry.js';
 import { changeOf, entryResult } from '../../protocol/entry-changes.js';
-import { encodeEntry, entryContent, keyText, requestDigest } from '../../protocol/entry.js';
+import { encodeEntry, entryContent, keyText } from '../../protocol/entry.js';
+import { scopeOf } from '../../protocol/idempotency.js';
 import type { Precondition, Version, WriteOperation, WriteOutcome } from '../../protocol/operation.js';
 import { holds } from '../../rules.js';
 import type { Context } from '../state/context.js';
@@ -22,6 +23,8 @@ import { nextLogTime } from '../state/log-time.js';
 import type { Replica } from '../state/replica.js';
 import type { Applier } from '../table/applier.js';
 import { notApplied, refusalOfWrite } from './admission.js';
+import { isRetryOf, newRecordOf, unappliedRecordSeq } from './idempotency.js';
+import type { IdempotencyLookup } from './idempotency.js';
 import { confirmingRound, isServing } from './read-lease.js';
 import type { Reads } from './reads.js';
 import { keyTextOf } from './reads.js';
@@ -32,19 +35,10 @@ export interface Stored {
    * The version of the row, which only a precondition asks for: without one, any stands for *there is one*.
    */
   version: Version | null;
-  reply: RememberedReply | null;
+  /** Null if the write has no idempotency key. */
+  idempotency: IdempotencyLookup | null;
   /** Of all keys of a transaction; of a deletion, whether others are tied to the key. */
   rows?: StoredRows;
-}
-
-/** The answer that is remembered with an idempotency key. */
-export interface RememberedReply {
-  version: Version;
-  created: boolean;
-  kind: 'put' | 'delete';
-  digest: number;
-  /** Of a transaction, as text. */
-  result?: string;
 }
 
 type AppliedOutcome = Extract<WriteOutcome, { type: 'applied' }>;
@@ -85,7 +79,7 @@ export class Writes {
     const { contentType, value } = operation;
     const kind = operation.type === 'delete' ? 'delete' : 'put';
     const part = { kind, created: current === null, contentType, value, result: null } as const;
-    addUnapplied(leader, key, this.add(replica, leader, operation, part, done));
+    addUnapplied(leader, key, this.add(replica, leader, operation, stored, part, done));
     leader.queues?.wrote(key, kind === 'delete');
   }
 
@@ -94,7 +88,7 @@ export class Writes {
     leader: Leader,
     operation: WriteOperation,
     transaction: Transaction,
-    { rows = new Map() }: Stored,
+    stored: Stored,
     done: WriteDone,
   ): void {
     if ((this.context.ring?.formatVersion ?? 0) < transactionFormat)
@@ -103,7 +97,7 @@ export class Writes {
       logTime: nextLogTime(this.context, replica),
       version: { epoch: leader.epoch, seq: replica.log.lastSeq + 1 },
     };
-    const evaluated = evaluate(replica, leader, transaction, rows, moment);
+    const evaluated = evaluate(replica, leader, transaction, stored.rows ?? new Map(), moment);
     const { changes, result, needSeq, owners } = evaluated;
     if (owners !== undefined) return this.context.answer(() => done(heldBy(owners)));
     if (changes.length === 0)
@@ -115,7 +109,7 @@ export class Writes {
       value: packed(evaluated),
       result,
     } as const;
-    const seq = this.add(replica, leader, operation, part, done);
+    const seq = this.add(replica, leader, operation, stored, part, done);
     for (const { key, kind } of changes) {
       const text = keyText(key);
       addUnapplied(leader, text, seq);
@@ -123,23 +117,26 @@ export class Writes {
     }
   }
 
-  /** A request seen before gets the outcome of its first try, whatever its precondition says now. */
+  /**
+   * Responds to a retry with the outcome of the first attempt, regardless of its precondition, and rejects a
+   * different request that reuses the idempotency key. Returns false if there is no record of the key.
+   */
   private answerRepeat(
     replica: Replica,
     leader: Leader,
     operation: WriteOperation,
-    stored: Stored,
+    { idempotency: lookup }: Stored,
     done: WriteDone,
   ): boolean {
-    if (operation.idempotencyKey === '') return false;
-    const seq = leader.idempotency.get(operation.idempotencyKey);
+    if (lookup === null) return false;
+    const seq = unappliedRecordSeq(leader, operation, lookup);
     const first = seq === undefined ? undefined : replica.log.entryAt(seq);
     const content = first === undefined ? undefined : entryContent(first);
     const inFlight = seq !== undefined && seq > replica.log.commitSeq;
     if (inFlight && !holds('idempotency-in-flight')) return false;
-    const remembered = content ?? stored.reply;
+    const remembered = content ?? lookup.reply;
     if (remembered === null) return false;
-    if (remembered.digest !== requestDigest(operation, this.context.checksum)) {
+    if (!isRetryOf(this.context, remembered, operation, lookup)) {
       const text = 'the idempotency key was used for another request';
       this.context.answer(() => done(notApplied('idempotencyConflict', text)));
       return true;
@@ -160,7 +157,7 @@ export class Writes {
       acks: this.ackCount(leader, remembered.version.seq),
     };
     if (operation.type === 'transaction')
-      outcome.result = first === undefined ? bytesOfText(stored.reply?.result) : entryResult(first);
+      outcome.result = first === undefined ? bytesOfText(lookup.reply?.result) : entryResult(first);
     // Without a quorum nothing is known of the first try: it may be applied.
     const refused: WriteOutcome = { type: 'unknown', reason: 'too few replicas answer' };
     this.answerAsRead(replica, leader, seq ?? 0, outcome, done, refused);
@@ -177,11 +174,13 @@ export class Writes {
     replica: Replica,
     leader: Leader,
     operation: WriteOperation,
+    stored: Stored,
     part: Pick<EntryContent, 'kind' | 'created' | 'contentType' | 'value'> & Pick<PendingWrite, 'result'>,
     done: WriteDone,
   ): number {
     const { context } = this;
     const { kind, created, contentType, value, result } = part;
+    const { idempotencyKey, digest } = newRecordOf(context, operation, stored.idempotency);
     const content: EntryContent = {
       kind,
       version: { epoch: leader.epoch, seq: replica.log.lastSeq + 1 },
@@ -189,13 +188,13 @@ export class Writes {
       created,
       key: operation.key,
       contentType,
-      idempotencyKey: operation.idempotencyKey,
-      digest: operation.idempotencyKey === '' ? 0 : requestDigest(operation, context.checksum),
+      idempotencyKey,
+      digest,
       value,
     };
     const entry = encodeEntry(content, context.checksum);
     replica.log.append(entry);
-    if (content.idempotencyKey !== '') leader.idempotency.set(content.idempotencyKey, entry.seq);
+    if (idempotencyKey !== '') leader.idempotency.set(scopeOf(idempotencyKey), entry.seq);
     const { version } = content;
     leader.pending.push({
       seq: entry.seq,

@@ -5,6 +5,7 @@
 import type { ControlRequestOf, WorkerReportOf } from '../../protocol/control-message.js';
 import { changedKeys } from '../../protocol/entry-changes.js';
 import { entryContent } from '../../protocol/entry.js';
+import { scopeOf } from '../../protocol/idempotency.js';
 import type { Identity, PartitionRecord } from '../../ring/ring-record.js';
 import { hasIdentity, storeKey } from '../../ring/ring-record.js';
 import { holds } from '../../rules.js';
@@ -153,7 +154,7 @@ export class Leadership {
       if (entry.seq <= replica.log.appliedSeq) continue;
       for (const key of changedKeys(entry)) addUnapplied(leader, key, entry.seq);
       const { idempotencyKey } = entryContent(entry);
-      if (idempotencyKey !== '') leader.idempotency.set(idempotencyKey, entry.seq);
+      if (idempotencyKey !== '') leader.idempotency.set(scopeOf(idempotencyKey), entry.seq);
     }
     this.applier.wake(replica);
     const { partition } = replica;

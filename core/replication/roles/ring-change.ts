@@ -57,6 +57,7 @@ export class RingChange {
   adopt(ring: RingRecord): void {
     const { context } = this;
     context.ring = ring;
+    context.writesScopedRecords = null;
     for (const [id, peer] of context.peers) peer.isMember = isMember(ring, id);
     if (context.addressesKnown) this.connect(ring);
     this.reviewAll();

@@ -92,6 +92,8 @@ export class Context {
   /** Connected peers. */
   readonly peers = new Map<WorkerId, PeerState>();
   readonly peerMemory = new PeerMemory();
+  /** Cached by `newRecordOf`; reset to null when the ring changes or a peer connects. */
+  writesScopedRecords: boolean | null = null;
   readonly peerClocks = new PeerClocks();
   readonly controllers = new Map<string, ControllerState>();
   readonly deleted = new Set<number>();

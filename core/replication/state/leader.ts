@@ -3,6 +3,7 @@
  * its own, then, once the ring record says so, serving.
  */
 import type { Entry } from '../../protocol/entry.js';
+import { scopeOf } from '../../protocol/idempotency.js';
 import { changedKeys, changeOf } from '../../protocol/entry-changes.js';
 import { entryContent, entryKey, hasSeveralChanges, keyText } from '../../protocol/entry.js';
 import type { Version } from '../../protocol/operation.js';
@@ -162,6 +163,7 @@ export interface Leader {
   unapplied: Map<string, UnappliedEntry>;
   /** What this leader knows of rows ({@link RowCache}); another leader begins with nothing. */
   readonly generation: CacheGeneration;
+  /** Sequence numbers of the idempotency records that are not in the table yet, by scope. */
   idempotency: Map<string, number>;
   /** Null until somebody asks for a job. */
   queues: Queues | null;
@@ -263,8 +265,8 @@ export function forgetApplied(
     const entry = applied[at];
     if (entry === undefined) continue;
     if (leader.idempotency.size > 0) {
-      const { idempotencyKey } = entryContent(entry);
-      if (leader.idempotency.get(idempotencyKey) === entry.seq) leader.idempotency.delete(idempotencyKey);
+      const scope = scopeOf(entryContent(entry).idempotencyKey);
+      if (leader.idempotency.get(scope) === entry.seq) leader.idempotency.delete(scope);
     }
     if (hasSeveralChanges(entry)) {
       for (const key of changedKeys(entry)) forgetChange(leader, key, entry, appliedSeq, known, settled);

@@ -116,7 +116,7 @@ export const ifNoneMatch = header(
 );
 export const idempotencyKey = header(
   'Idempotency-Key',
-  '1 to 255 printable ASCII characters: a repetition with the same key gets the first answer.',
+  '1 to 255 printable ASCII characters: a retry returns the first response. Scoped to the key that is written.',
   { type: 'string', minLength: 1, maxLength: 255 },
 );
 export const requestId = header(

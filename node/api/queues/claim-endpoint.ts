@@ -72,7 +72,7 @@ export class ClaimEndpoint implements Endpoint<ClaimCall> {
         const result = resultOf(outcome);
         const [job] = result?.rows ?? [];
         if (outcome.type === 'applied' && job !== undefined) {
-          // Requests are told apart by a checksum, which can be forged: nobody gets a job of another queue.
+          // An unscoped idempotency record has a checksum that can be forged, so it may name another queue.
           if (!beginsWith(job.key, queue)) return done(problemReply('idempotency-key-reused', usedBefore));
           if (outcome.replayed) return this.renewRepeated(call, job, done);
           if (client.isGone && idempotencyKey === '') this.giveBack(job);

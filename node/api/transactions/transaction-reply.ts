@@ -77,8 +77,7 @@ export function transactionReply(transaction: Transaction, outcome: WriteOutcome
   const result = resultOf(outcome);
   const failure = failureReply(outcome, result);
   if (failure !== null) return failure;
-  // Requests are told apart by a checksum, which can be forged: whoever knows the name of a request must not
-  // be shown what it has read.
+  // An unscoped idempotency record has a checksum that can be forged, so it may hold another client's rows.
   if (!isAnswerTo(transaction, result?.rows ?? []))
     return problemReply('idempotency-key-reused', 'Nothing was applied: it was used before.');
   const version = outcome.type === 'applied' ? { version: formatVersion(outcome.version) } : {};

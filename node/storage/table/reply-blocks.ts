@@ -9,6 +9,7 @@
  */
 import { crc32 } from 'node:zlib';
 import type Database from 'better-sqlite3';
+import { scopeOf } from '../../../core/protocol/idempotency.js';
 import { StorageFailure } from '../storage-error.js';
 import type { StoredReply } from './table-row.js';
 
@@ -61,8 +62,9 @@ export function hasBlocks(database: Database.Database): boolean {
   return database.prepare(sql).get() !== undefined;
 }
 
-export function hashOf(idempotencyKey: string): number {
-  return crc32(idempotencyKey) | 0;
+/** Returns the index hash of a record ID. IDs with the same scope have the same hash. */
+export function hashOf(recordId: string): number {
+  return crc32(scopeOf(recordId)) | 0;
 }
 
 /** Of partition and position too, so that a block in the wrong place does not pass for sound. */

@@ -16,6 +16,7 @@ import { encodeEntry } from '../../../core/protocol/entry.js';
 import type { Entry, EntryContent } from '../../../core/protocol/entry.js';
 import { parseDeadline } from '../../../core/protocol/expiry.js';
 import type { HistoryQuery, HistoryResult } from '../../../core/protocol/history.js';
+import { scopeOf } from '../../../core/protocol/idempotency.js';
 import { claimKey } from '../../../core/protocol/queue.js';
 import { decodeTransaction } from '../../../core/protocol/transaction.js';
 import { evaluate, packed } from '../../../core/replication/primary/transactions.js';
@@ -24,6 +25,7 @@ import type { Leader } from '../../../core/replication/state/leader.js';
 import type { Replica } from '../../../core/replication/state/replica.js';
 import type { RangeQuery, RangeResult } from '../../../core/protocol/range-query.js';
 import { lookBack } from '../../../node/history/look-back.js';
+import { recordIdOf } from '../../../node/idempotency-lookup.js';
 import { PartitionsPage } from '../../../node/coordinator/ranges/partitions-page.js';
 import type { LocalReplicas, Store, Watch, WatchRequest, WatchSink } from '../../../node/ports.js';
 import type { Positions } from '../../../node/watch/cursor.js';
@@ -160,8 +162,8 @@ export class MemoryStore implements Store {
     const refused = this.refused() ?? (this.refusesWrites ? notApplied('noQuorum') : null);
     if (refused !== null) return refused;
     const { key, value, contentType, idempotencyKey } = operation;
-    const request = JSON.stringify({ ...operation, key: name(key), value: name(value) });
-    const before = this.remembered.get(idempotencyKey);
+    const request = recordIdOf(operation);
+    const before = this.remembered.get(scopeOf(request));
     if (idempotencyKey !== '' && before !== undefined) {
       if (before.request !== request) return notApplied('idempotencyConflict');
       return before.outcome.type === 'applied' ? { ...before.outcome, replayed: true } : before.outcome;
@@ -184,12 +186,12 @@ export class MemoryStore implements Store {
       replayed: false,
       acks: 2,
     };
-    this.remembered.set(idempotencyKey, { request, outcome });
+    this.remembered.set(scopeOf(request), { request, outcome });
     return outcome;
   }
 
   /** By the code that a primary evaluates it with, of which nothing is in flight. */
-  private transacted({ value, idempotencyKey }: WriteOperation, request: string): WriteOutcome {
+  private transacted({ value }: WriteOperation, request: string): WriteOutcome {
     const transaction = decodeTransaction(value);
     const queues = new Queues();
     for (const { type, key } of transaction.operations)
@@ -210,7 +212,7 @@ export class MemoryStore implements Store {
     this.log({ ...entry, contentType: '', value: packed({ changes, result }) });
     const facts = { partition: 0, created: false, replayed: false, acks: 2 };
     const outcome: WriteOutcome = { type: 'applied', version, ...facts, result };
-    this.remembered.set(idempotencyKey, { request, outcome });
+    this.remembered.set(scopeOf(request), { request, outcome });
     return outcome;
   }
 

@@ -15,6 +15,7 @@ import type {
 import { holds } from '../../../core/rules.js';
 import type { Row } from '../../../core/protocol/operation.js';
 import type { RangeRead, TableRange } from '../../../core/protocol/range-read.js';
+import { scopeOf } from '../../../core/protocol/idempotency.js';
 import type { AppliedPosition, RememberedReply } from '../../../node/ports.js';
 import type { Random } from '../random.js';
 import type { BeginningRun } from '../../../node/storage/store-recovery.js';
@@ -104,11 +105,11 @@ export class ModelEngine implements StorageEngine {
     return this.table.partitions.get(partition)?.rows.has(keyText(key)) ?? false;
   }
 
-  getReply(partition: number, idempotencyKey: string): RememberedReply | null {
-    const reply = this.table.partitions.get(partition)?.replies.get(idempotencyKey);
+  getReply(partition: number, recordId: string): RememberedReply | null {
+    const reply = this.table.partitions.get(partition)?.replies.get(scopeOf(recordId));
     if (reply === undefined) return null;
-    const { version, created, kind, digest, result } = reply;
-    const found = { version: { ...version }, created, kind, digest };
+    const { idempotencyKey, version, created, kind, digest, result } = reply;
+    const found = { idempotencyKey, version: { ...version }, created, kind, digest };
     return result === undefined ? found : { ...found, result };
   }
 

@@ -6,6 +6,7 @@
 import { present } from '../present.js';
 import { entryChanges, entryResult } from '../../../core/protocol/entry-changes.js';
 import { entryContent, hasSeveralChanges } from '../../../core/protocol/entry.js';
+import { scopeOf } from '../../../core/protocol/idempotency.js';
 import type { Entry } from '../../../core/protocol/entry.js';
 import type { Limits } from '../../../core/limits.js';
 import {
@@ -35,7 +36,6 @@ export interface ModelRow {
 }
 
 export interface ModelReply extends RememberedReply {
-  idempotencyKey: string;
   logTime: number;
 }
 
@@ -140,8 +140,8 @@ export function applyEntry(partition: ModelTablePartition, entry: Entry, limits:
   partition.appliedSeq = entry.seq;
   partition.logTime = content.logTime;
   if (content.idempotencyKey !== '') {
-    partition.replies.delete(content.idempotencyKey);
-    partition.replies.set(content.idempotencyKey, {
+    partition.replies.delete(scopeOf(content.idempotencyKey));
+    partition.replies.set(scopeOf(content.idempotencyKey), {
       idempotencyKey: content.idempotencyKey,
       version: content.version,
       created: content.created,
@@ -215,7 +215,7 @@ export function stageChunk(partition: ModelTablePartition, chunk: StagedChunk): 
     for (const row of packed.rows) stage.rows.set(keyText(row.key), row);
     for (const { epoch, seq, isPut, result, ...reply } of packed.replies) {
       const kind = isPut ? 'put' : 'delete';
-      stage.replies.set(reply.idempotencyKey, {
+      stage.replies.set(scopeOf(reply.idempotencyKey), {
         ...reply,
         kind,
         version: { epoch, seq },

@@ -8,7 +8,9 @@ import { defaultLimits } from '../../../core/limits.js';
 import type { Limits } from '../../../core/limits.js';
 import type { ControlRequestOf, WorkerReportOf } from '../../../core/protocol/control-message.js';
 import { entryChanges } from '../../../core/protocol/entry-changes.js';
+import { entryContent } from '../../../core/protocol/entry.js';
 import type { Entry } from '../../../core/protocol/entry.js';
+import { scopeOf } from '../../../core/protocol/idempotency.js';
 import type { LogCommand, LogResult, RecoveredReplica } from '../../../core/protocol/log-command.js';
 import type { ReadOutcome, Row, Version, WriteOutcome } from '../../../core/protocol/operation.js';
 import type { RangeRead, TableRange } from '../../../core/protocol/range-read.js';
@@ -25,7 +27,7 @@ import type {
   WorkerId,
 } from '../../../core/ring/ring-record.js';
 import { checksum } from '../../../node/storage/checksum.js';
-import type { AccessKeeper, Table } from '../../../node/ports.js';
+import type { AccessKeeper, RememberedReply, Table } from '../../../node/ports.js';
 import { readModelRange } from '../../simulation/storage/model-range.js';
 import { Worker } from '../../../node/worker.js';
 import { emptyReplica } from './empty-replica.js';
@@ -77,6 +79,7 @@ export class ScriptedWorker {
   /** Times that the table was asked for a key. */
   lookups = 0;
   private readonly rows = new Map<string, Row>();
+  private readonly replies = new Map<string, RememberedReply>();
   private tableSeq = 0;
   readonly stops: string[] = [];
   readonly deletedAside: number[] = [];
@@ -180,7 +183,7 @@ export class ScriptedWorker {
       has: (_partition, key) => this.lookUp(key) !== null,
       valueBytes: (_partition, key) => this.lookUp(key)?.value.length ?? 0,
       readRange: (_partition, read) => this.rangeOf(read),
-      getReply: () => null,
+      getReply: (_partition, recordId) => this.replies.get(scopeOf(recordId)) ?? null,
       apply: (batches, _dataFormat, done) => {
         const entries = batches.flatMap((batch) => batch.entries);
         this.transactions.push(entries.length);
@@ -228,6 +231,8 @@ export class ScriptedWorker {
 
   private show(applied: Entry): void {
     this.tableSeq = applied.seq;
+    const content = entryContent(applied);
+    this.replies.set(scopeOf(content.idempotencyKey), { ...content, kind: 'put' });
     for (const { kind, key, version, contentType, value } of entryChanges(applied)) {
       if (kind === 'put') this.rows.set(textOf.decode(key), { version, contentType, value });
       else this.rows.delete(textOf.decode(key));

@@ -1,0 +1,133 @@
+/** Idempotency records on a primary: their scope, checksum collisions, and clusters with older workers. */
+import { crc32 } from 'node:zlib';
+import { describe, expect, it } from '@jest/globals';
+import { entryContent, requestDigest } from '../../../core/protocol/entry.js';
+import type { WriteOperation, WriteOutcome } from '../../../core/protocol/operation.js';
+import { formatRunId, ownAbilities } from '../../../core/protocol/run-id.js';
+import { encodeTransaction } from '../../../core/protocol/transaction.js';
+import type { TransactionOperation } from '../../../core/protocol/transaction.js';
+import { put, ScriptedWorker } from './harness.js';
+
+const epoch = 5;
+const idempotencyKey = 'order-7';
+/** Two strings of equal length with the same CRC-32, also after a common prefix or before a common suffix. */
+const [first, second] = ['c50963c80102', 'd3f504638284'];
+
+function operationOf(type: TransactionOperation['type'] | 'plain', name: string, text = 'paid') {
+  const value = Buffer.from(text);
+  const base: WriteOperation = { ...put(name), value, idempotencyKey };
+  if (type === 'plain') return base;
+  const item = { type, key: base.key, value, contentType: '', by: 1_000, min: null, max: null };
+  const encoded = encodeTransaction({ conditions: [], operations: [item], reads: [] });
+  return { ...base, type: 'transaction', value: encoded } satisfies WriteOperation;
+}
+
+class Primary extends ScriptedWorker {
+  private bootCount = 1;
+
+  constructor() {
+    super();
+    this.formatVersion = 2;
+    this.connect('b', 'current');
+    this.connect('c', 'current');
+    this.serve(epoch);
+  }
+
+  connect(id: string, release: 'current' | 'previous'): void {
+    const abilities = release === 'current' ? ownAbilities : (['format2'] as const);
+    const bootCount = (this.bootCount += 1);
+    const runId = formatRunId(`run${bootCount}`, '', abilities);
+    const storeId = `store-${id}`;
+    this.worker.peerConnected({ id, storeId, bootCount, runId });
+    this.settle();
+  }
+
+  /** Sends the operations in one tick, commits them, applies them to the table, and returns the outcomes. */
+  submit(...operations: WriteOperation[]): string[] {
+    const outcomes: string[] = [];
+    for (const [index, operation] of operations.entries())
+      this.worker.write(0, 0, { ...operation }, (outcome) => (outcomes[index] = summaryOf(outcome)));
+    this.settle();
+    const round = this.take('b', 'append').at(-1)?.round ?? 0;
+    this.from('b', this.ackMessage(epoch, this.replica.log.durable.lastSeq, round));
+    this.pass(100);
+    this.settle();
+    expect(this.replica.leader?.idempotency.size).toBe(0);
+    return outcomes;
+  }
+
+  get lastRecord(): { idempotencyKey: string; digest: number } | undefined {
+    return this.applied.map(entryContent).at(-1);
+  }
+}
+
+function summaryOf(outcome: WriteOutcome): string {
+  if (outcome.type === 'applied') return outcome.replayed ? 'replayed' : 'applied';
+  return outcome.type === 'notApplied' ? outcome.reason : outcome.type;
+}
+
+const schedules = {
+  'in the log': (primary: Primary, all: WriteOperation[]) => primary.submit(...all),
+  'in the table': (primary: Primary, all: WriteOperation[]) => all.flatMap((one) => primary.submit(one)),
+};
+
+it('uses test inputs that have the same CRC-32', () => {
+  expect(crc32(first)).toBe(crc32(second));
+});
+
+describe.each(Object.entries(schedules))('an idempotency record %s', (_name, run) => {
+  it.each(['plain', 'put', 'increment', 'append'] as const)('is scoped to the key of a %s write', (type) => {
+    const all = [first, second, 'other'].map((name) => operationOf(type, `{t}${name}/`));
+    const outcomes = run(new Primary(), [...all, ...all]);
+    expect(outcomes).toEqual([...all.map(() => 'applied'), ...all.map(() => 'replayed')]);
+  });
+
+  it.each(['plain', 'put', 'append'] as const)('rejects a %s write of a value with the same CRC', (type) => {
+    const all = [first, second, first].map((value) => operationOf(type, '{t}/', value));
+    expect(run(new Primary(), all)).toEqual(['applied', 'idempotencyConflict', 'replayed']);
+  });
+
+  it.each<Partial<WriteOperation>>([
+    { type: 'delete' },
+    { contentType: 'text/plain' },
+    { precondition: { type: 'ifMatch', versions: null } },
+    { precondition: { type: 'ifNoneMatch', versions: [{ epoch: 1, seq: 1 }] } },
+    { value: Buffer.alloc(40_000).fill(1, 39_999) },
+  ])('rejects a request that differs in one field (%#)', (change) => {
+    const original = { ...operationOf('plain', 'a'), value: Buffer.alloc(40_000) };
+    expect(run(new Primary(), [original, { ...original, ...change }])).toEqual([
+      'applied',
+      'idempotencyConflict',
+    ]);
+  });
+});
+
+describe('during a rolling upgrade', () => {
+  const operation = operationOf('plain', 'a');
+  const unscoped = { idempotencyKey, digest: requestDigest(operation, crc32) };
+
+  it('writes records that an older worker can read, even while that worker is down', () => {
+    const primary = new Primary();
+    primary.connect('c', 'previous');
+    primary.worker.peerDisconnected('c');
+    expect(primary.submit(operation, operation)).toEqual(['applied', 'replayed']);
+    expect(primary.lastRecord).toMatchObject(unscoped);
+  });
+
+  it('replays unscoped records, and writes scoped ones once every worker is upgraded', () => {
+    const primary = new Primary();
+    primary.connect('c', 'previous');
+    primary.submit(operation);
+    primary.connect('c', 'current');
+    const later = ['a', 'b'].map((name) => ({ ...operationOf('plain', name), idempotencyKey: 'later' }));
+    expect(primary.submit(operation, ...later)).toEqual(['replayed', 'applied', 'applied']);
+  });
+
+  it('prefers a scoped record to an unscoped record of another key', () => {
+    const primary = new Primary();
+    primary.submit(operation);
+    primary.connect('c', 'previous');
+    expect(primary.submit(operationOf('plain', 'b'), operation)).toEqual(['applied', 'replayed']);
+    expect(primary.submit(operation)).toEqual(['replayed']);
+  });
+});
