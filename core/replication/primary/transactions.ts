@@ -72,7 +72,8 @@ export function evaluate(
   const jobs: TransactionRow[] = [];
   for (const operation of operations) {
     const done = perform(operation, state, changes, moment);
-    if (typeof done === 'string') return refused(done, [operation.key]);
+    // A dependent key can be written without permission to read it, so its row is not returned.
+    if (typeof done === 'string') return refused(done, done === 'noOwner' ? [] : [operation.key]);
     // What is left out is still due, and ends with another entry.
     if (operation.type === 'release' && isTooMuch(changes, done.changes)) continue;
     if (done.number !== undefined) numbers.push(done.number);

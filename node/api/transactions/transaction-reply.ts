@@ -22,6 +22,12 @@ const refusals: Record<Exclude<TransactionResult['outcome'], 'done'>, [ErrorCode
   outOfBounds: ['out-of-bounds', 'the number would leave its bounds'],
 };
 
+/**
+ * Failures whose response includes the current rows. Only conditions and increments cause them, and both
+ * require read permission. A primary of an earlier version attaches rows to other failures too.
+ */
+const failuresWithRows = new Set<TransactionResult['outcome']>(['condition', 'notNumber', 'outOfBounds']);
+
 export function textOf(bytes: Uint8Array): string {
   return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString('utf8');
 }
@@ -43,7 +49,7 @@ export function resultOf(outcome: WriteOutcome): TransactionResult | null {
   return packed === undefined || packed.length === 0 ? null : decodeResult(packed);
 }
 
-/** What is answered alike for all that are no success; null if it is one. */
+/** Returns the error response for a failed transaction, or null if it succeeded. */
 export function failureReply(outcome: WriteOutcome, result: TransactionResult | null): Reply | null {
   if (outcome.type === 'notApplied')
     return problemReply(errorCodeOf(outcome.reason), `Nothing was applied: ${outcome.detail}.`);
@@ -54,8 +60,10 @@ export function failureReply(outcome: WriteOutcome, result: TransactionResult | 
     );
   if (result === null || result.outcome === 'done') return null;
   const [code, why] = refusals[result.outcome];
-  const reply = problemReply(code, '');
-  const body = { ...problem(code, `Nothing was applied: ${why}.`), rows: result.rows.map(rowJson) };
+  const detail = `Nothing was applied: ${why}.`;
+  const reply = problemReply(code, detail);
+  if (!failuresWithRows.has(result.outcome)) return reply;
+  const body = { ...problem(code, detail), rows: result.rows.map(rowJson) };
   return { ...reply, body: Buffer.from(`${JSON.stringify(body)}\n`) };
 }
 
