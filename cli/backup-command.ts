@@ -6,11 +6,12 @@ import { AccessError, InvalidRequestError, UnavailableError } from '../client/in
 import { proveFolder } from '../platform/access/folder-proof.js';
 import { identityProblem, passIdentityOn } from '../platform/configuration/backup-identity-setting.js';
 import { runCommand } from './child-command.js';
-import { findController } from './controller-place.js';
+import { findController, isLoopback } from './controller-place.js';
 import type { ControllerOptions } from './controller-place.js';
 import { UsageError } from './exit-codes.js';
 import type { Ending } from './exit-codes.js';
 import { say, writeData, writeJson } from './output.js';
+import { endpointsOf, tokenOf } from './store-options.js';
 import type { StoreOptions } from './store-options.js';
 
 export interface BackupCommandOptions extends ControllerOptions {
@@ -42,7 +43,7 @@ export async function backup(options: BackupCommandOptions): Promise<Ending> {
   const controller = await findController(options);
   if (controller === null)
     throw new UsageError('the workers do not say where the controller is: --controller does');
-  const begun = await begin(controller, options.to);
+  const begun = await begin(controller, options);
   const ended = await follow(controller, begun);
   const { id, phase, reason, markMs, bytes } = ended;
   if (options.output === 'json') await writeJson(ended);
@@ -72,18 +73,33 @@ export async function runningClusterId(options: ControllerOptions): Promise<stri
 }
 
 /** The folder is one of this machine, as the store's processes see it. */
-async function begin(controller: string, to: string | undefined): Promise<Progress> {
-  if (to === undefined) return ask<Progress>(controller + backupsPath, {});
+async function begin(controller: string, options: BackupCommandOptions): Promise<Progress> {
+  const { to } = options;
+  const credentials = credentialsFor(controller, options);
+  if (to === undefined) return ask<Progress>(controller + backupsPath, {}, credentials);
   if (/^\w+:\/\//.test(to)) throw new UsageError('--to takes a folder; others are set by start --backup-to');
   const folder = path.resolve(to);
   const proof = await proveFolder(folder).catch((error: unknown) => {
     throw new UsageError(`${folder} cannot be written to: ${(error as Error).message}`, { cause: error });
   });
   try {
-    return await ask<Progress>(controller + backupsPath, { folder, proof: proof.text });
+    return await ask<Progress>(controller + backupsPath, { folder, proof: proof.text }, credentials);
   } finally {
     await proof.remove();
   }
+}
+
+/** Returns the `Authorization` header, if there is a token. The controller's port does not support TLS. */
+function credentialsFor(controller: string, options: StoreOptions): Record<string, string> {
+  const token = tokenOf();
+  if (token === undefined) return {};
+  const url = new URL(controller);
+  const usesTls = endpointsOf(options).some((endpoint) => endpoint.startsWith('https:'));
+  if (usesTls && url.protocol === 'http:' && !isLoopback(url))
+    throw new UsageError(
+      `refusing to send KVORUM_TOKEN to ${controller} without TLS; run this command on the controller's host`,
+    );
+  return { Authorization: `Bearer ${token.trim()}` };
 }
 
 async function follow(controller: string, begun: Progress): Promise<Progress> {
@@ -108,10 +124,10 @@ function tell({ phase, archived, partitions }: Progress): void {
   process.stderr.write(`\r\u001b[Kkvorum: ${text}${phase === 'Running' || phase === 'Checking' ? '' : '\n'}`);
 }
 
-async function ask<Answer>(url: string, body?: object): Promise<Answer> {
+async function ask<Answer>(url: string, body?: object, credentials = {}): Promise<Answer> {
   const post = {
     method: 'POST',
-    headers: { 'Content-Type': 'application/json' },
+    headers: { 'Content-Type': 'application/json', ...credentials },
     body: JSON.stringify(body),
   };
   let reply: Response;

@@ -6,6 +6,7 @@ import path from 'node:path';
 import { modeOf, processSettings, readControllerConfiguration } from './config.js';
 import { exposeController } from './metrics/expose-controller.js';
 import { OperatorMeasurements } from './metrics/operator-measurements.js';
+import { backupAuthorizer } from './backup/backup-authorizer.js';
 import { backupHealth } from './backup/backup-health.js';
 import { finalRestorePointMs, writeFinalRestorePoint } from './backup/final-restore-point.js';
 import { ScheduledBackups } from './backup/scheduled-backups.js';
@@ -155,7 +156,8 @@ async function runLocally(
     measurements,
     now: () => clock.now(),
   });
-  const backups = { clusterId, ...backupsOf(controller, values, timers, measurements) };
+  const authorize = backupAuthorizer(connecting.admission, () => controller.status().workers.map((w) => w.url));
+  const backups = { clusterId, ...backupsOf(controller, values, timers, measurements), authorize };
   const source = { ...sourceOf(controller, links), backup: seen.backup };
   const shown = { source, viewers: page.viewers, doors: values, backups };
   const server = createStatusServer({ id, metrics, logger, ...shown });

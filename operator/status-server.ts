@@ -107,7 +107,7 @@ function createApp(options: StatusServerOptions): Express {
       response.status(503).type('text').send(noDataBrowser);
     else throw new KvorumError('unavailable', noDataBrowser);
   });
-  if (backups !== undefined) addBackupRoutes(app, backups);
+  if (backups !== undefined) addBackupRoutes(app, backups, logger);
   const probes = { live: () => null, started: () => null, ready: () => source.notReady() };
   addProbeRoutes(app, { probes, metrics });
   app.use(

@@ -1,6 +1,7 @@
 /**
- * Backups of a store on one machine, asked for over the controller's HTTP interface. Who asks for one into a
- * folder shows that it may write there (`platform/access/folder-proof.ts`).
+ * Backups of a store on one machine, asked for over the controller's HTTP interface. The caller must be
+ * authorized (`backup-authorizer.ts`) and, to name a directory, prove that it can write there
+ * (`platform/access/folder-proof.ts`).
  */
 import path from 'node:path';
 import express from 'express';
@@ -10,13 +11,16 @@ import type { TargetSpec } from '../../core/backup/target-spec.js';
 import { KvorumError } from '../../core/errors.js';
 import { isFolderProven } from '../../platform/access/folder-proof.js';
 import { get, json, refuseOtherMethods } from '../../platform/http/probe-routes.js';
+import type { Logger } from '../../platform/logger.js';
 import type { LogMeasurements } from '../metrics/log-measurements.js';
+import type { BackupAuthorizer } from './backup-authorizer.js';
 import type { Backups } from './backups.js';
 import type { ScheduledBackups } from './scheduled-backups.js';
 
 export interface BackupRoutesOptions {
   /** The ID under which this cluster's backups are stored. */
   clusterId: string;
+  authorize: BackupAuthorizer;
   backups: Pick<Backups, 'begin' | 'current' | 'recent' | 'progress'>;
   /** Null where nobody has named a target at the start. */
   scheduled: Pick<ScheduledBackups, 'stored'> | null;
@@ -30,12 +34,18 @@ export interface BackupRoutesOptions {
 const bodyBytesMax = 16 * 1024;
 const withinMs = 6 * 3_600_000;
 
-export function addBackupRoutes(app: Express, options: BackupRoutesOptions): void {
+export function addBackupRoutes(app: Express, options: BackupRoutesOptions, logger: Logger): void {
   const { backups, scheduled } = options;
-  app.post('/v1/backups', express.json({ limit: bodyBytesMax }), (request, response) => {
+  app.post('/v1/backups', express.json({ limit: bodyBytesMax }), async (request, response) => {
+    const address = request.socket.remoteAddress ?? '';
+    const who = await options.authorize(request.headers.authorization ?? null).catch((error: unknown) => {
+      logger.warn('backup request rejected', { address, reason: String(error) });
+      throw error;
+    });
     const target = wantedTarget(request.body, options);
     const begun = backups.begin({ target, withinMs, keepUntilMs: 0 });
     if ('refused' in begun) throw new KvorumError('unavailable', begun.refused);
+    logger.info('backup requested', { who, address, id: begun.id, target: formatTarget(target) });
     response.status(202);
     json(response, backups.progress(begun.id) ?? begun);
   });

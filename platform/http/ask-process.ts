@@ -14,15 +14,27 @@ import type { Admission, Carrier } from '../stream/carrier.js';
 export interface Question {
   url: string;
   headers?: Record<string, string>;
+  /** A client's `Authorization` header to send instead of the cluster's own; null to send none. */
+  onBehalfOf?: string | null;
   timeoutMs: number;
   /** Of the answer. */
   bytesMax: number;
 }
 
-/** The JSON that it answers; rejects unless that is a success. */
+/** The process responded with a status other than 200. */
+export class StatusError extends Error {
+  constructor(readonly status: number) {
+    super(`the process responded with status ${status}`);
+  }
+}
+
+/** Sends a GET request and returns its JSON response. Rejects with {@link StatusError} unless it is a 200. */
 export async function askProcess(admission: Admission, question: Question): Promise<unknown> {
   const signal = AbortSignal.timeout(question.timeoutMs);
-  const headers = { ...ownAuthorization(admission.keys), ...question.headers };
+  const { onBehalfOf } = question;
+  const client: Record<string, string> = typeof onBehalfOf === 'string' ? { Authorization: onBehalfOf } : {};
+  const credentials = onBehalfOf === undefined ? ownAuthorization(admission.keys) : client;
+  const headers = { ...credentials, ...question.headers };
   let cause: unknown;
   for (const carrier of carriersOf(admission)) {
     let answer: IncomingMessage;
@@ -61,7 +73,7 @@ async function send(
 async function read(answer: IncomingMessage, bytesMax: number): Promise<unknown> {
   if (answer.statusCode !== 200) {
     answer.destroy();
-    throw new Error(`the process answers ${answer.statusCode ?? 0}`);
+    throw new StatusError(answer.statusCode ?? 0);
   }
   const chunks: Buffer[] = [];
   let length = 0;

@@ -75,6 +75,26 @@ it('works with the command, which also makes tokens', () => {
   expect(line).toBe(`tokenSha256: '${hashOfToken(token)}'`);
 });
 
+it('starts a backup only for a token that may read all keys', async () => {
+  const backup = (token: string) =>
+    command(token, 'backup', '--to', path.join(folder, 'backup'), '--controller', cluster.controller);
+  expect([backup('').status, backup(shop).status]).toEqual([4, 4]);
+  expect(await (await fetch(`${cluster.controller}/v1/backups`)).json()).toMatchObject({ recent: [] });
+  expect((await ask(0, '/v1/kv/canary-key', admin, { method: 'PUT', body: 'canary' })).status).toBe(201);
+  expect(backup(admin)).toMatchObject({ status: 0 });
+  const views = ['/v1/status', '/v1/safety', '/v1/ring', '/v1/backups', '/metrics'];
+  for (const url of [...views.map((view) => cluster.controller + view), `${cluster.workerUrl(0)}/metrics`])
+    expect(await (await fetch(url)).text()).not.toContain('canary');
+});
+
+it('does not send a token in plaintext to the remote controller of a cluster with TLS', () => {
+  const remote = ['--endpoint', 'https://kv.example:7401', '--controller', 'http://kv.example:7400'];
+  expect(command(admin, 'backup', ...remote)).toMatchObject({
+    status: 2,
+    stderr: expect.stringContaining('without TLS') as unknown,
+  });
+});
+
 it('ends a watch when the right is taken away, and goes on where the file is damaged', async () => {
   const watching = await ask(1, '/v1/watch?prefix=shop/', shop);
   expect(watching.status).toBe(200);

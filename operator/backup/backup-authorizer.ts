@@ -1,0 +1,54 @@
+/**
+ * Authorizes requests to start a backup. A backup copies every key, so the caller needs permission to read
+ * all of them. The controller has no access policy of its own: it asks a worker who the caller is.
+ */
+import { Rights } from '../../core/access/rights.js';
+import { KvorumError } from '../../core/errors.js';
+import { ruleOf } from '../../platform/access/access-document.js';
+import type { AccessRule } from '../../platform/access/access-document.js';
+import { patternRange } from '../../platform/access/key-pattern.js';
+import { askProcess, StatusError } from '../../platform/http/ask-process.js';
+import type { Admission } from '../../platform/stream/carrier.js';
+
+/**
+ * Returns the caller's subject.
+ *
+ * @param authorization - The request's `Authorization` header; null if it has none.
+ * @throws KvorumError `unauthenticated`, `forbidden`, or `unavailable` if no worker responds.
+ */
+export type BackupAuthorizer = (authorization: string | null) => Promise<string>;
+
+/** The response of `/v1/whoami`. Without access control, its rules allow everything. */
+interface Caller {
+  subject: string;
+  rules: AccessRule[];
+}
+
+const timeoutMs = 2_000;
+const bytesMax = 1024 * 1024;
+/** Workers never apply the loopback authentication bypass to a forwarded request. */
+const headers = { Forwarded: 'for=unknown' };
+const requirement = 'Starting a backup requires a token with read permission for all keys.';
+
+/** Creates an authorizer that uses the first response from any of the workers at `workerUrls()`. */
+export function backupAuthorizer(admission: Admission, workerUrls: () => string[]): BackupAuthorizer {
+  /** Resolves to null if the worker rejects the credentials. */
+  const identify = async (worker: string, onBehalfOf: string | null): Promise<Caller | null> => {
+    try {
+      const url = `${worker}/v1/whoami`;
+      return (await askProcess(admission, { url, headers, onBehalfOf, timeoutMs, bytesMax })) as Caller;
+    } catch (error) {
+      if (error instanceof StatusError && error.status === 401) return null;
+      throw error;
+    }
+  };
+  return async (authorization) => {
+    const caller = await Promise.any(workerUrls().map((url) => identify(url, authorization))).catch(() => {
+      throw new KvorumError('unavailable', 'No backup was started: no worker can authorize the request.');
+    });
+    if (caller === null) throw new KvorumError('unauthenticated', `No backup was started. ${requirement}`);
+    const rights = new Rights(caller.rules.map(ruleOf));
+    if (rights.lacking([{ verb: 'read', keys: patternRange('*') }]) === null) return caller.subject;
+    throw new KvorumError('forbidden', `No backup was started. ${requirement} You are ${caller.subject}.`);
+  };
+}
