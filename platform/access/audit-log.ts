@@ -1,7 +1,10 @@
 /**
- * Who did what, or was not let: a line of JSON for each, on standard output. Nobody waits for it: what a slow
- * reader leaves no room for is counted, and the next line says how many were lost.
+ * The audit log: one line of JSON per record, written asynchronously to standard output.
+ *
+ * If the reader is slow, records of reads and of rejected requests are dropped and counted. Records of writes
+ * are never dropped; instead, the gate rejects new writes while the backlog is large.
  */
+import { Buffer } from 'node:buffer';
 import { pino } from 'pino';
 import { auditLevels } from './audit-level.js';
 import type { AuditLevel } from './audit-level.js';
@@ -27,13 +30,18 @@ export interface AuditLine {
   to?: string;
 }
 
-const waitingBytesMax = 1024 * 1024;
+/** Backlog above which records other than those of writes are dropped. */
+const dropAboveBytes = 1024 * 1024;
+/** Backlog above which new writes are rejected. */
+const backlogBytesMax = 16 * 1024 * 1024;
 /** So much a pipe takes as one piece, however many write into it. */
 const pieceBytesMax = 4_096;
+const retryMs = 1_000;
 
 export interface AuditOutput {
-  /** False: there was no room. */
-  write(line: string): boolean;
+  /** Bytes that were accepted and are not written yet. */
+  readonly backlogBytes: number;
+  write(line: string): void;
 }
 
 export class AuditLog {
@@ -48,29 +56,42 @@ export class AuditLog {
     private readonly wall: () => number = Date.now,
   ) {}
 
+  /** True while so many records wait to be written that new writes must be rejected. */
+  get isBacklogged(): boolean {
+    return this.output.backlogBytes > backlogBytesMax;
+  }
+
+  /** Appends a record. The first record after a gap has the number of dropped records in `lost`. */
   tell(line: AuditLine): void {
-    const time = new Date(this.wall()).toISOString();
-    const before = this.lost === 0 ? {} : { lost: this.lost };
-    if (this.output.write(`${JSON.stringify({ time, ...line, ...before })}\n`)) this.lost = 0;
-    else {
+    const isWrite = line.audit === 'done' && (line.verb === 'write' || line.verb === 'delete');
+    if (!isWrite && this.output.backlogBytes > dropAboveBytes) {
       this.lost += 1;
       this.lostTotal += 1;
+      return;
     }
+    const time = new Date(this.wall()).toISOString();
+    const before = this.lost === 0 ? {} : { lost: this.lost };
+    this.output.write(`${JSON.stringify({ time, ...line, ...before })}\n`);
+    this.lost = 0;
   }
 }
 
 function standardOutput(): AuditOutput {
-  const options = { fd: 1, sync: false, maxLength: waitingBytesMax, maxWrite: pieceBytesMax };
-  const destination = pino.destination(options);
-  let isDropped = false;
-  destination.on('drop', () => (isDropped = true));
-  // A full disk or a reader that went away: there is nowhere left to say so.
-  destination.on('error', () => undefined);
-  return {
-    write(line) {
-      isDropped = false;
+  const destination = pino.destination({ fd: 1, sync: false, maxWrite: pieceBytesMax });
+  const output = {
+    backlogBytes: 0,
+    write(line: string) {
+      output.backlogBytes += Buffer.byteLength(line);
       destination.write(line);
-      return !isDropped;
     },
   };
+  destination.on('write', (bytes: number) => (output.backlogBytes -= bytes));
+  destination.on('drain', () => (output.backlogBytes = 0));
+  // After an error such as a full disk, the destination keeps its backlog and resumes on the next write.
+  let retry: NodeJS.Timeout | undefined;
+  destination.on('error', () => {
+    clearTimeout(retry);
+    retry = setTimeout(() => destination.write(''), retryMs).unref();
+  });
+  return output;
 }

@@ -16,7 +16,7 @@ import { everybody, localPerson, NotProvedYet } from './gate.js';
 import type { ClientMemory, Gate, Identity, KnownClient, Visit } from './gate.js';
 import { KnownClients, strangerName, unlimited } from './known-clients.js';
 import { needText } from './need-text.js';
-import { needsOf } from './needs.js';
+import { mayWrite, needsOf } from './needs.js';
 
 export interface AccessGateOptions {
   /** The header field is that of a process of this cluster. */
@@ -34,6 +34,9 @@ export interface AccessGateOptions {
 
 const usualHelp =
   "'kvorum token new' makes one, and whoever runs the store adds its hash to the file given with --access.";
+
+/** How often an import checks whether the audit log has caught up. */
+const auditPollMs = 50;
 
 const localClient = unlimited(localPerson);
 
@@ -84,8 +87,9 @@ export class AccessGate implements Gate {
     } catch (error) {
       return this.refuseStranger(visit, call, error);
     }
+    visit.client = client;
     const need = client.rights.lacking(needsOf(call));
-    if (need === null) return this.limit(client, call);
+    if (need === null) return;
     const error = new KvorumError('forbidden', `You are ${client.subject}, who may not ${needText(need)}.`);
     const isObserved = this.mode === 'observe';
     this.auditor.denied(client.subject, visit, call, { need, status: error.kind.status, isObserved });
@@ -93,11 +97,36 @@ export class AccessGate implements Gate {
     this.wouldRefuse.forbidden += 1;
   }
 
-  /** The rows of an import are one request. */
-  private limit({ allowance, subject }: KnownClient, call: Call): void {
-    if (allowance === null || call.type === 'row' || !allowance.isUsedUp) return;
-    if (this.mode === 'observe') this.wouldRefuse.limited += 1;
-    else throw new KvorumError('limit-reached', `Nothing was applied: ${subject} asks for more than it may.`);
+  admit({ client = null }: Visit): void {
+    const allowance = client?.allowance ?? null;
+    if (client === null || allowance === null) return;
+    if (allowance.isUsedUp) {
+      if (this.mode === 'enforce') throw limitReached(client);
+      this.wouldRefuse.limited += 1;
+    }
+    allowance.spendRequest();
+  }
+
+  start(visit: Visit, call: Call, bodyBytes: number): void {
+    if (this.auditor.isBacklogged && mayWrite(call))
+      throw new KvorumError('overloaded', 'Nothing was applied: the audit log is full. Retry later.');
+    const { client = null } = visit;
+    // Concurrent uploads are all admitted before the first body is charged, so the limit is checked again.
+    if (client !== null && bodyBytes > 0 && this.byteDelayMs(visit) > 0) throw limitReached(client);
+    this.charge(visit, bodyBytes);
+  }
+
+  charge({ client }: Visit, bytes: number): void {
+    client?.allowance?.spendBytes(bytes);
+  }
+
+  delayMs(visit: Visit): number {
+    if (this.mode === 'open') return 0;
+    return this.auditor.isBacklogged ? auditPollMs : this.byteDelayMs(visit);
+  }
+
+  private byteDelayMs({ client }: Visit): number {
+    return this.mode === 'enforce' ? (client?.allowance?.byteDelayMs ?? 0) : 0;
   }
 
   private refuseStranger(visit: Visit, call: Call, error: unknown): void {
@@ -114,21 +143,10 @@ export class AccessGate implements Gate {
     this.wouldRefuse.unauthenticated += 1;
   }
 
-  answered(visit: Visit, call: Call, status: number | undefined, bytes = 0): void {
+  answered(visit: Visit, call: Call, status: number | undefined, responseBytes = 0): void {
     if (this.mode === 'open') return;
-    this.auditor.done(() => this.nameOf(visit), visit, call, status);
-    const allowance = visit.memory?.client?.allowance;
-    if (call.type === 'row') allowance?.spendBytes(bytes);
-    else allowance?.spend(bytes);
-  }
-
-  /** Somebody may have lost the right since. */
-  private nameOf(visit: Visit): string {
-    try {
-      return this.clientOf(visit).subject;
-    } catch {
-      return strangerName(visit.authorization);
-    }
+    this.auditor.done(() => visit.client?.subject ?? strangerName(visit.authorization), visit, call, status);
+    this.charge(visit, responseBytes);
   }
 
   /** A token counts at the local door too: so its owner can try what it allows. */
@@ -151,6 +169,10 @@ export class AccessGate implements Gate {
       if (error instanceof NotProvedYet) await error.proof;
     }
   }
+}
+
+function limitReached({ subject }: KnownClient): KvorumError {
+  return new KvorumError('limit-reached', `Nothing was applied: rate limit exceeded for ${subject}.`);
 }
 
 function newMemory(): ClientMemory {

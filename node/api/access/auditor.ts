@@ -4,10 +4,12 @@ import type { AuditLevel, AuditLine } from '../../../platform/access/audit-log.j
 import type { Call } from '../calls.js';
 import type { Visit } from './gate.js';
 import { namesOf } from './need-text.js';
-import { needsOf } from './needs.js';
+import { isWrite, needsOf } from './needs.js';
 
 export interface AuditSink {
   level: AuditLevel;
+  /** True while so many records wait to be written that new writes must be rejected. */
+  readonly isBacklogged?: boolean;
   tell(line: AuditLine): void;
 }
 
@@ -21,6 +23,12 @@ export interface Denial {
 
 export class Auditor {
   constructor(private readonly log: AuditSink) {}
+
+  /** True if writes are audited and the log has no capacity for more of them. */
+  get isBacklogged(): boolean {
+    const { level, isBacklogged } = this.log;
+    return isBacklogged === true && (level === 'writes' || level === 'all');
+  }
 
   denied(who: string, visit: Visit, call: Call, { need, status, isObserved }: Denial): void {
     if (this.log.level === 'off') return;
@@ -38,8 +46,7 @@ export class Auditor {
     const isDenied = status === 401 || status === 403;
     if (level === 'off' || level === 'denied' || isDenied) return;
     for (const need of needsOf(call)) {
-      const isWrite = need.verb === 'write' || need.verb === 'delete';
-      if (level === 'writes' && !isWrite) continue;
+      if (level === 'writes' && !isWrite(need)) continue;
       const what = { verb: need.verb, ...namesOf(need) };
       this.log.tell({ audit: 'done', who: who(), ...what, ...factsOf(visit, status) });
     }

@@ -56,18 +56,45 @@ export interface Visit {
   address: string;
   /** The gate's own: the same client comes again and again. */
   memory?: ClientMemory;
+  /**
+   * Set by {@link Gate.check}: the client that this request is charged and attributed to, even if its token
+   * expires or is revoked before the request completes.
+   */
+  client?: KnownClient | null;
 }
 
 export interface Gate {
   /** Nobody is asked who he is. */
   readonly isOpen: boolean;
-  /** Throws `KvorumError` unless everything that the call touches or reveals is allowed. */
+  /**
+   * Authenticates and authorizes a request. Charges nothing, so it may be called repeatedly.
+   *
+   * @throws KvorumError unless the client may access everything that the request changes or reveals.
+   */
   check(visit: Visit, call: Call): void;
   /**
-   * A call that was let through has its answer. `status`: of HTTP; undefined if it has none of its own.
-   * `bytes`: of both bodies.
+   * Charges one request to the client's rate limit. Call once per request, after {@link check}.
+   *
+   * @throws KvorumError `limit-reached` if the limit is exhausted.
    */
-  answered(visit: Visit, call: Call, status: number | undefined, bytes?: number): void;
+  admit(visit: Visit): void;
+  /**
+   * Charges the request body. Call once per request, immediately before performing it.
+   *
+   * @throws KvorumError `limit-reached` if the byte limit is exhausted, or `overloaded` if the request is a
+   * write that the audit log has no capacity to record.
+   */
+  start(visit: Visit, call: Call, bodyBytes: number): void;
+  /** Charges part of a streamed request body. */
+  charge(visit: Visit, bytes: number): void;
+  /** Returns how many milliseconds a streamed write must wait before it reads more; 0 if it may continue. */
+  delayMs(visit: Visit): number;
+  /**
+   * Audits a completed request and charges its response body. Call whether or not the client is connected.
+   *
+   * @param status - The HTTP status; undefined if there is none, as for a row of an import.
+   */
+  answered(visit: Visit, call: Call, status: number | undefined, responseBytes?: number): void;
   /** `address`: of the client. Throws `KvorumError` if nobody is known by that. */
   identify(authorization: string | null, address: string): Identity;
   /** Once it is known what a token is worth that has not been seen before. Never rejects. */

@@ -67,6 +67,16 @@ export function needsOf(call: Call): readonly Need[] {
   }
 }
 
+/** Returns whether a permission is one that changes data. */
+export function isWrite({ verb }: Need): boolean {
+  return verb === 'write' || verb === 'delete';
+}
+
+/** Returns whether a request can change data. */
+export function mayWrite(call: Call): boolean {
+  return call.type === 'import' || needsOf(call).some(isWrite);
+}
+
 type ReadFields = 'type' | 'operation' | 'ifMatch' | 'ifNoneMatch' | 'waitMs';
 
 function ofRead({ operation }: Known<ReadCall, ReadFields>): readonly Need[] {

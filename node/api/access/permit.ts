@@ -1,39 +1,36 @@
 /** The gate for calls that express serves. */
 import type { Express, Request } from 'express';
 import { KvorumError } from '../../../core/errors.js';
-import type { Operation } from '../../../core/protocol/operation.js';
 import { isLoopback } from '../../../platform/http/browser-guard.js';
 import type { LocalDoor } from '../../../platform/http/pod-door.js';
 import { requestIdField } from '../../../platform/http/reply.js';
 import { usableRequestId } from '../request-identity.js';
 import type { Call } from '../calls.js';
-import type { ClientMemory, Gate } from './gate.js';
+import type { Gate, Visit } from './gate.js';
 
-/** Throws `KvorumError` unless the client may do that. */
-export function permit(gate: Gate | null, request: Request, call: Call): void {
-  if (gate === null) return;
-  const visit = {
-    memory: memoryOf(request),
-    authorization: authorizationOf(request),
+/**
+ * Authorizes and admits a request, and audits it when its response ends or its connection closes.
+ *
+ * @returns The request's identity, for further checks by the gate.
+ * @throws KvorumError if the request is rejected.
+ */
+export function permit(gate: Gate | null, request: Request, call: Call): Visit {
+  const { res: response, socket } = request;
+  const visit: Visit = {
+    memory: { authorization: null, client: null },
+    authorization: gate === null ? null : authorizationOf(request),
     requestId: usableRequestId(request.get(requestIdField) ?? null),
-    address: request.socket.remoteAddress ?? '',
+    address: socket.remoteAddress ?? '',
     isLocal: isLocal(request),
   };
+  if (gate === null || gate.isOpen) return visit;
   gate.check(visit, call);
-  // The rows of an import are many, and have no answer of their own.
-  if (call.type === 'row') gate.answered(visit, call, undefined, bytesOf(call.operation));
-  else request.res?.once('finish', () => gate.answered(visit, call, request.res?.statusCode));
-}
-
-/** Who the client is, for all that one request asks for: an import may go on for long. */
-function memoryOf({ res }: Request): ClientMemory {
-  const memory: ClientMemory = { authorization: null, client: null };
-  if (res === undefined) return memory;
-  return (res.locals.memory ??= memory) as ClientMemory;
-}
-
-function bytesOf(operation: Operation): number {
-  return operation.key.length + ('value' in operation ? operation.value.length : 0);
+  gate.admit(visit);
+  gate.start(visit, call, 0);
+  const record = () => gate.answered(visit, call, response?.headersSent ? response.statusCode : undefined);
+  if (socket.destroyed) record();
+  else response?.once('close', record);
+  return visit;
 }
 
 /** Before all routes: whether a request came by the local door. */

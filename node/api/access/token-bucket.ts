@@ -25,6 +25,11 @@ export class TokenBucket {
     return this.left > 0;
   }
 
+  /** Returns the milliseconds until the bucket has tokens again; 0 if it has some now. */
+  delayMs(now: number): number {
+    return this.hasRoom(now) ? 0 : Math.floor((-this.left / this.perSecond) * msPerSecond) + 1;
+  }
+
   take(amount: number): void {
     this.left -= amount;
   }
@@ -49,6 +54,26 @@ export class Allowance {
   }
 
   get isUsedUp(): boolean {
+    const now = this.updateShare();
+    const [mayAsk, maySend] = [this.requests.hasRoom(now), this.bytes.hasRoom(now)];
+    return !mayAsk || !maySend;
+  }
+
+  /** Milliseconds until the client may transfer more bytes; 0 if it may now. */
+  get byteDelayMs(): number {
+    return this.bytes.delayMs(this.updateShare());
+  }
+
+  spendRequest(): void {
+    this.requests.take(1);
+  }
+
+  spendBytes(bytes: number): void {
+    this.bytes.take(bytes);
+  }
+
+  /** Recomputes this worker's share of the limits at most once per second. Returns the current time. */
+  private updateShare(): number {
     const now = this.now();
     if (now - this.sharedAt >= msPerSecond) {
       this.sharedAt = now;
@@ -56,18 +81,7 @@ export class Allowance {
       this.requests.perSecond = this.limits.requestsPerSecond / share;
       this.bytes.perSecond = this.limits.bytesPerSecond / share;
     }
-    const [mayAsk, maySend] = [this.requests.hasRoom(now), this.bytes.hasRoom(now)];
-    return !mayAsk || !maySend;
-  }
-
-  spend(bytes: number): void {
-    this.requests.take(1);
-    this.bytes.take(bytes);
-  }
-
-  /** Of a part of a request. */
-  spendBytes(bytes: number): void {
-    this.bytes.take(bytes);
+    return now;
   }
 
   private share(): number {

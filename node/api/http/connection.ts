@@ -300,6 +300,7 @@ export class Connection {
   }
 
   private reply(reply: Reply): void {
+    this.request.record(reply);
     if (this.state === 'closed' || this.state === 'closing') return;
     reply = this.context.waiting.admit(reply);
     this.body.release();

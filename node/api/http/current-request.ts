@@ -10,7 +10,7 @@ import { randomId } from '../../../platform/random.js';
 import { errorReply, requestIdField } from '../../../platform/http/reply.js';
 import type { Reply } from '../../../platform/http/reply.js';
 import { NotProvedYet } from '../access/gate.js';
-import type { ClientMemory, Visit } from '../access/gate.js';
+import type { ClientMemory, KnownClient, Visit } from '../access/gate.js';
 import type { Call } from '../calls.js';
 import type { ServedRoute } from '../data-routes.js';
 import type { Client } from '../endpoint.js';
@@ -32,6 +32,9 @@ export class CurrentRequest implements Visit {
   authorization: string | null = null;
   /** Goes on from one request of the connection to the next. */
   readonly memory: ClientMemory = { authorization: null, client: null };
+  client: KnownClient | null = null;
+  /** Read when the connection opens, because a closed socket has no remote address. */
+  readonly address: string;
   isLocal = false;
   /** The connection ends at an address that only this machine has. */
   readonly isLoopback: boolean;
@@ -42,8 +45,6 @@ export class CurrentRequest implements Visit {
   private call: Call | null = null;
   /** The client's token is new here: the request is performed once it has been checked. */
   private proof: Promise<void> | null = null;
-  /** Of the request's body. */
-  private bodyBytes = 0;
   /** Of a request that waits: answers it now. */
   endWaiting: (() => void) | null = null;
 
@@ -53,10 +54,7 @@ export class CurrentRequest implements Visit {
   ) {
     this.isLoopback = isLoopback(socket);
     this.isSecure = socket instanceof TLSSocket;
-  }
-
-  get address(): string {
-    return this.socket.remoteAddress ?? '';
+    this.address = socket.remoteAddress ?? '';
   }
 
   /** Whatever it asks for. Throws `KvorumError` if it may not come in plain. */
@@ -83,7 +81,7 @@ export class CurrentRequest implements Visit {
     this.isLocal = false;
     this.call = null;
     this.proof = null;
-    this.bodyBytes = 0;
+    this.client = null;
     this.endWaiting = null;
   }
 
@@ -94,10 +92,16 @@ export class CurrentRequest implements Visit {
     this.call = call;
   }
 
-  /** Null if the client may do that. Throws `KvorumError` if it may not. */
+  /**
+   * Authorizes and admits a request.
+   *
+   * @returns Null if it is admitted, or a promise if the token's signature must be verified first.
+   * @throws KvorumError if it is rejected.
+   */
   private proofFor(call: Call): Promise<void> | null {
     try {
       this.context.gate?.check(this, call);
+      this.context.gate?.admit(this);
       return null;
     } catch (error) {
       if (error instanceof NotProvedYet) return error.proof;
@@ -108,7 +112,6 @@ export class CurrentRequest implements Visit {
   perform(served: ServedRoute, body: Uint8Array, respond: (reply: Reply) => void, client: Client): void {
     let { call } = this;
     if (call === null) throw new Error('no request was accepted');
-    this.bodyBytes = body.length;
     if (this.proof !== null) {
       const asked = call;
       this.proof
@@ -118,13 +121,14 @@ export class CurrentRequest implements Visit {
     }
     this.call = null;
     const { endpoint } = served;
-    if (endpoint.complete !== undefined) {
-      try {
+    try {
+      if (endpoint.complete !== undefined) {
         call = endpoint.complete(call, body);
         this.context.gate?.check(this, call);
-      } catch (error) {
-        return respond(this.refusal(this.errorOf(error)));
       }
+      this.context.gate?.start(this, call, body.length);
+    } catch (error) {
+      return respond(this.refusal(this.errorOf(error)));
     }
     // It is needed as long as the answer lasts: rights can be lost, and rules come into force.
     this.call = call;
@@ -161,9 +165,7 @@ export class CurrentRequest implements Visit {
       this.context.gate?.check(this, this.call);
       return null;
     } catch (error) {
-      const refusal = this.errorOf(error);
-      // It has been asked for before.
-      return refusal.code === 'limit-reached' ? null : refusal;
+      return this.errorOf(error);
     }
   }
 
@@ -188,11 +190,14 @@ export class CurrentRequest implements Visit {
     return reply;
   }
 
+  /** Audits the outcome of the request and charges the response, even if it cannot be delivered. */
+  record({ status, body }: Reply): void {
+    if (this.call !== null) this.context.gate?.answered(this, this.call, status, body.length);
+  }
+
   /** What the client has named, and what has failed, goes by a name; pages are told that they may read it. */
   addFields(reply: Reply): void {
     const { status, code = '' } = reply;
-    if (this.call !== null)
-      this.context.gate?.answered(this, this.call, status, this.bodyBytes + reply.body.length);
     if (this.requestId !== '' || status >= 500) {
       const requestId = this.requestId === '' ? randomId() : this.requestId;
       reply.headers.push(requestIdField, requestId);

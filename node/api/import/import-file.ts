@@ -35,10 +35,12 @@ export interface ImportOptions {
   isPart: boolean;
   /** Throws `KvorumError` unless the client may do that. */
   permit: (operation: Operation) => void;
+  /** Records an operation that is about to be performed. */
+  audit: (operation: Operation) => void;
 }
 
 export class ImportFile {
-  private held: ImportRow[] = [];
+  private held: { row: ImportRow; line: number }[] = [];
   private heldBytes = 0;
   private lines = 0;
   private rows = 0;
@@ -80,8 +82,7 @@ export class ImportFile {
     }
     this.rows += 1;
     const row = this.rowOf(fields);
-    this.permit(row);
-    this.held.push(row);
+    this.held.push({ row, line: this.lines });
     this.heldBytes += row.value.length + row.key.length;
     if (this.held.length >= heldRowsMax || this.heldBytes >= heldBytesMax) await this.store();
   }
@@ -112,15 +113,20 @@ export class ImportFile {
     return row;
   }
 
-  /** Rights may be taken away while a long file arrives. */
-  private permit(row: ImportRow): void {
+  /**
+   * Authorizes a row and returns its operations. Runs immediately before the row is stored, because
+   * permissions can be revoked while the file arrives.
+   */
+  private authorize(row: ImportRow, line: number): Operation[] {
     const { limits, sink, permit } = this.options;
     try {
-      for (const operation of operationsOf(row, sink.condition, limits)) permit(operation);
+      const operations = operationsOf(row, sink.condition, limits);
+      for (const operation of operations) permit(operation);
+      return operations;
     } catch (error) {
       if (!(error instanceof KvorumError)) throw error;
       const code = sink.stored === 0 ? error.code : 'import-refused';
-      throw new KvorumError(code, `Line ${this.lines}: ${error.detail} ${this.storedText()}`);
+      throw new KvorumError(code, `Line ${line}: ${error.detail} ${this.storedText()}`);
     }
   }
 
@@ -143,8 +149,10 @@ export class ImportFile {
     const { held } = this;
     this.held = [];
     this.heldBytes = 0;
+    const operations = held.flatMap(({ row, line }) => this.authorize(row, line));
+    for (const operation of operations) this.options.audit(operation);
     try {
-      await this.options.sink.take(held);
+      await this.options.sink.take(held.map(({ row }) => row));
     } catch (error) {
       if (!(error instanceof KvorumError)) throw error;
       throw new KvorumError(error.code, `${error.detail}. ${this.storedText()}`);

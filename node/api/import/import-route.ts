@@ -10,7 +10,9 @@ import { parseQuery, splitTarget } from '../key-path.js';
 import { ComparedRows } from './compared-rows.js';
 import { ImportFile } from './import-file.js';
 import { GaveWay, ImportPlaces } from './import-places.js';
+import { readOf } from './import-row.js';
 import { PlainRows } from './plain-rows.js';
+import { throttled } from './throttled-body.js';
 
 export const importPath = '/v1/import';
 export const importParameters = ['partial', 'existing', 'dryRun'];
@@ -25,9 +27,10 @@ interface ImportServices {
 export function addImportRoute(app: Express, { store, limits, gate }: ImportServices): void {
   const places = new ImportPlaces();
   const take = async (request: Request, response: Response) => {
-    permit(gate, request, { type: 'import' });
+    const visit = permit(gate, request, { type: 'import' });
     const parameters = parseQuery(splitTarget(request.originalUrl).query, importParameters);
     const isPart = flagIn(parameters, 'partial');
+    const isDryRun = flagIn(parameters, 'dryRun');
     const compared = comparing(parameters, { store, limits });
     const place = places.take();
     if (place === null)
@@ -35,10 +38,14 @@ export function addImportRoute(app: Express, { store, limits, gate }: ImportServ
     const sink = compared ?? new PlainRows({ store, limits });
     const file = new ImportFile({
       ...{ store, limits, sink, isPart },
-      permit: (operation) => permit(gate, request, { type: 'row', operation }),
+      permit: (operation) => gate?.check(visit, { type: 'row', operation }),
+      audit: (operation) => {
+        const audited = isDryRun ? readOf(operation.key) : operation;
+        gate?.answered(visit, { type: 'row', operation: audited }, undefined);
+      },
     });
     try {
-      await file.take(place.pieces(request as AsyncIterable<Uint8Array>));
+      await file.take(place.pieces(gate === null ? request : throttled(request, gate, visit)));
       const found = compared === null ? {} : { ...compared.counts, some: compared.some };
       json(response, { rows: sink.stored, ...found });
     } catch (error) {

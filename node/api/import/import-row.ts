@@ -105,5 +105,10 @@ export function operationsOf(row: ImportRow, condition: RowCondition, limits: Li
   const write = writeOf(row, condition, '', limits);
   if (row.owner === null) return [write];
   // Whether it is there is told.
-  return [write, { key: row.owner, consistency: 'linearizable', atLeast: null, headOnly: true }];
+  return [write, readOf(row.owner)];
+}
+
+/** Returns a read of a key, for authorization and auditing. */
+export function readOf(key: Uint8Array): Operation {
+  return { key, consistency: 'linearizable', atLeast: null, headOnly: true };
 }

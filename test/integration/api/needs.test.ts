@@ -92,7 +92,8 @@ class Subject {
     const identify = () => ({ subject: '', access: [], rules: [] });
     const nothing = () => undefined;
     const proved = () => Promise.resolve();
-    const gate = { isOpen: false, check, identify, proved, answered: nothing, onChange: nothing };
+    const unlimited = { admit: nothing, start: nothing, charge: nothing, delayMs: () => 0 };
+    const gate = { isOpen: false, check, identify, proved, ...unlimited, answered: nothing, onChange: nothing };
     this.api = new RunningApi({}, { store, gate });
   }
 

@@ -1,5 +1,6 @@
 /** Who did what is written down, without tokens or values, and gaps are told. */
 import { describe, expect, it } from '@jest/globals';
+import type { KvorumError } from '../../../core/errors.js';
 import { AccessGate } from '../../../node/api/access/access-gate.js';
 import type { Visit } from '../../../node/api/access/gate.js';
 import type { Call } from '../../../node/api/calls.js';
@@ -23,17 +24,20 @@ const put: Call = {
 
 function audited(level: AuditLevel, mode: AuthMode = 'enforce') {
   const lines: string[] = [];
-  const output = { isFull: false, write: (line: string) => !output.isFull && lines.push(line) > 0 };
+  const output = { backlogBytes: 0, write: (line: string) => void lines.push(line) };
   const gate = new AccessGate({ isOwn: () => false, audit: new AuditLog(level, output, () => 0) });
   const grant = { name: 'shop', subjects: [{ tokenSha256: hashOfToken(token) }] };
   const rules = [{ keys: ['shop/*'], verbs: ['read', 'write'] as const }];
   gate.adopt({ mode, grants: [{ ...grant, rules, limits: null }], issuers: [] });
-  const ask = (call: Call, asked: Visit = visit) => {
+  const ask = (call: Call, from: Visit = visit) => {
+    const asked = { ...from };
     try {
       gate.check(asked, call);
+      gate.start(asked, call, 0);
       gate.answered(asked, call, 201);
-    } catch {
-      // As the line says.
+      return 'performed';
+    } catch (error) {
+      return (error as KvorumError).code;
     }
   };
   const read = () => lines.splice(0).map((line) => JSON.parse(line) as Record<string, unknown>);
@@ -95,14 +99,31 @@ describe('the audit log', () => {
     expect(gate.wouldRefuse).toEqual({ unauthenticated: 1, forbidden: 1, limited: 0 });
   });
 
-  it('tells how many lines are missing', () => {
+  it('drops and counts records of rejected requests under a backlog, but not records of writes', () => {
     const { ask, read, output } = audited('writes');
-    output.isFull = true;
+    output.backlogBytes = 2 * 1024 * 1024;
+    ask({ type: 'deleteRange', range });
+    ask({ type: 'deleteRange', range });
     ask(put);
     ask(put);
-    output.isFull = false;
-    ask(put);
-    ask(put);
-    expect(read().map(({ lost }) => lost)).toEqual([2, undefined]);
+    expect(read().map(({ audit, lost }) => [audit, lost])).toEqual([
+      ['done', 2],
+      ['done', undefined],
+    ]);
+  });
+
+  it.each([
+    ['denied', 'performed'],
+    ['writes', 'overloaded'],
+    ['all', 'overloaded'],
+  ] as const)('at the level %s with a full backlog, reports writes as %s and serves reads', (level, result) => {
+    const { gate, ask, output } = audited(level);
+    output.backlogBytes = 17 * 1024 * 1024;
+    const operation = { key, consistency: 'linearizable', atLeast: null, headOnly: false } as const;
+    const get: Call = { type: 'read', operation, ifMatch: null, ifNoneMatch: null, waitMs: 0 };
+    expect([ask(put), ask({ type: 'import' }), ask(get)]).toEqual([result, result, 'performed']);
+    expect(gate.delayMs(visit) > 0).toBe(result === 'overloaded');
+    output.backlogBytes = 0;
+    expect(ask(put)).toBe('performed');
   });
 });

@@ -11,7 +11,8 @@ it('lets each worker give its share, and waits for what was taken too much', () 
   );
   const ask = (bytes: number) => {
     if (allowance.isUsedUp) return false;
-    allowance.spend(bytes);
+    allowance.spendRequest();
+    allowance.spendBytes(bytes);
     return true;
   };
   expect([ask(0), ask(0), ask(0)]).toEqual([true, true, false]);
@@ -20,6 +21,7 @@ it('lets each worker give its share, and waits for what was taken too much', () 
   now += 1_000;
   // Three seconds' worth in one.
   expect([ask(3_000), ask(0)]).toEqual([true, false]);
+  expect(allowance.byteDelayMs).toBe(2_001);
   now += 1_900;
   expect(ask(0)).toBe(false);
   now += 200;
@@ -32,7 +34,7 @@ it('has no bound where none is given', () => {
     () => 3,
     () => 0,
   );
-  for (let times = 0; times < 3; times += 1) allowance.spend(1e12);
+  for (let times = 0; times < 3; times += 1) allowance.spendBytes(1e12);
   expect(allowance.isUsedUp).toBe(false);
 });
 
@@ -46,7 +48,7 @@ it('gives less once there are more workers', () => {
   );
   const served = () => {
     let count = 0;
-    for (; !allowance.isUsedUp; count += 1) allowance.spend(0);
+    for (; !allowance.isUsedUp; count += 1) allowance.spendRequest();
     return count;
   };
   expect(served()).toBe(8);
