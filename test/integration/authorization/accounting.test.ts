@@ -1,0 +1,137 @@
+/** Rate limits and audit records under concurrency, revocation and streamed imports. */
+import { afterEach, beforeEach, describe, expect, it, jest } from '@jest/globals';
+import { encodeResult } from '../../../core/protocol/transaction.js';
+import { failureReply, resultOf } from '../../../node/api/transactions/transaction-reply.js';
+import { admin, SecuredApi, serialize, until } from './secured-api.js';
+import type { HttpRequest } from './secured-api.js';
+
+jest.setTimeout(60_000);
+
+let secured: SecuredApi;
+beforeEach(async () => {
+  secured = new SecuredApi();
+  await secured.api.start();
+});
+afterEach(() => secured.api.stop());
+
+const put = { method: 'PUT', target: '/v1/kv/a', body: 'x' };
+
+function importOf(rows: number, valueBytes: number, query = ''): HttpRequest {
+  const value = 'x'.repeat(valueBytes);
+  const lines = Array.from({ length: rows }, (_, row) => JSON.stringify({ key: `k${row}`, value }));
+  return { method: 'PUT', target: `/v1/import?partial=true${query}`, body: lines.join('\n') };
+}
+
+/** Sends ten requests while the store withholds its responses, and expects `admitted` to reach it. */
+async function expectAdmitted(request: HttpRequest, token: string, admitted: number): Promise<void> {
+  secured.store.held = [];
+  const statuses: number[] = [];
+  const all = Array.from({ length: 10 }, async () => statuses.push((await secured.send(request, token)).status));
+  await until(() => statuses.length + (secured.store.held?.length ?? 0) === 10);
+  expect(statuses).toEqual(Array.from({ length: 10 - admitted }, () => 429));
+  secured.store.release();
+  await Promise.all(all);
+  expect(statuses.filter((status) => status < 300)).toHaveLength(admitted);
+}
+
+describe('the request limit', () => {
+  it.each<HttpRequest>([
+    put,
+    { method: 'GET', target: '/v1/kv?key={t}a/text&wait=60' },
+    { method: 'GET', target: '/v1/export' },
+    { method: 'POST', target: '/v1/batch', body: '[{"op":"put","key":"a","value":"x"}]' },
+    { method: 'POST', target: '/v1/txn', body: '{"read":["a"]}' },
+    importOf(1, 1),
+  ])('bounds concurrent requests to $method $target', (request) =>
+    expectAdmitted(request, secured.limitedToken({ requestsPerSecond: 3 }), 3),
+  );
+
+  it('counts each request once in observe mode, and rejects none', async () => {
+    const token = secured.limitedToken({ requestsPerSecond: 3 }, 'observe');
+    await expectAdmitted({ method: 'POST', target: '/v1/txn', body: '{"read":["a"]}' }, token, 10);
+    expect(secured.gate.wouldRefuse.limited).toBe(7);
+  });
+});
+
+describe('the byte limit', () => {
+  it('bounds uploads whose headers were all admitted before any body arrived', async () => {
+    const token = secured.limitedToken({ bytesPerSecond: 1_000 });
+    const head = serialize({ ...put, body: '', headers: { 'Content-Length': '600', Expect: '100-continue' } }, token);
+    const connections = Array.from({ length: 5 }, () => secured.api.connect());
+    for (const connection of connections) connection.send(head);
+    await Promise.all(connections.map((connection) => connection.untilReceived('100 Continue')));
+    for (const connection of connections) connection.send('x'.repeat(600));
+    const responses = await Promise.all(connections.map((connection) => connection.untilReceived('}\n')));
+    expect(responses.filter((response) => response.includes('limit-reached'))).toHaveLength(3);
+    expect(secured.store.writes).toHaveLength(2);
+  });
+
+  it('slows an import down to the limit', async () => {
+    const token = secured.limitedToken({ bytesPerSecond: 200_000 });
+    const delayMs = secured.gate.delayMs.bind(secured.gate);
+    // Advances the limiter's clock by each delay instead of waiting for it.
+    secured.gate.delayMs = (visit) => {
+      secured.now += delayMs(visit);
+      return delayMs(visit);
+    };
+    expect((await secured.send(importOf(20, 100_000), token)).status).toBe(200);
+    expect(secured.store.writes).toHaveLength(20);
+    // 2 MB take 10 s, less the initial burst of 1 s and the bytes after the last check.
+    expect(secured.now).toBeGreaterThan(7_500);
+    expect(secured.now).toBeLessThan(10_000);
+  });
+
+  it('holds a throttled import until the limit allows more', async () => {
+    const token = secured.limitedToken({ bytesPerSecond: 10_000 });
+    const delays = jest.spyOn(secured.gate, 'delayMs');
+    const response = secured.send(importOf(2, 100_000), token);
+    await until(() => delays.mock.calls.length >= 3);
+    expect(secured.store.writes).toEqual([]);
+    expect((await secured.send(put, admin)).status).toBe(201);
+    secured.now += 60_000;
+    expect((await response).status).toBe(200);
+  });
+});
+
+describe('the audit log', () => {
+  it('names the client of a write whose token was revoked before it completed', async () => {
+    secured.heldWrites = [];
+    const response = secured.send(put, secured.limitedToken({}));
+    await until(() => secured.heldWrites?.length === 1);
+    secured.adopt([]);
+    secured.releaseWrites();
+    await response;
+    const who = expect.stringMatching(/^limited,/) as unknown;
+    expect(secured.audit.at(-1)).toMatchObject({ audit: 'done', who, verb: 'write', status: 201 });
+  });
+
+  it.each([
+    ['a dry run', importOf(2, 1, '&existing=keep&dryRun=true')],
+    ['a rejected file', { ...importOf(2, 1), target: '/v1/import' }],
+  ])('has no write records for %s', async (_name, request) => {
+    await secured.send(request, admin);
+    expect([secured.store.writes, secured.audit]).toEqual([[], []]);
+  });
+});
+
+it('does not store buffered rows of an import after its token is revoked', async () => {
+  const charges = jest.spyOn(secured.gate, 'charge');
+  const request = importOf(1, 1);
+  const text = serialize({ ...request, body: `${request.body}\n\n` }, secured.limitedToken({}));
+  const connection = secured.api.connect();
+  connection.send(text.slice(0, -1));
+  await until(() => charges.mock.calls.some(([, bytes]) => bytes > 0));
+  secured.adopt([]);
+  connection.send('\n');
+  expect(await connection.untilClosed()).toContain('401 Unauthorized');
+  expect(secured.store.writes).toEqual([]);
+});
+
+it('omits the row that an older primary returns when the owner of a dependent key is missing', () => {
+  const row = { key: Buffer.from('a'), version: { epoch: 3, seq: 1 }, contentType: '' };
+  const rows = [{ ...row, value: Buffer.from('canary') }];
+  const outcome = { type: 'unchanged', result: encodeResult({ outcome: 'noOwner', numbers: [], rows }) } as const;
+  const reply = failureReply(outcome, resultOf(outcome));
+  expect(reply?.status).toBe(412);
+  expect(Buffer.from(reply?.body ?? '').toString()).not.toContain('canary');
+});

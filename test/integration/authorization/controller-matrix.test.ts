@@ -1,0 +1,134 @@
+/** The controller's authorization matrix, in local mode and in Kubernetes mode. */
+import type { Server } from 'node:http';
+import { afterAll, beforeAll, describe, expect, it } from '@jest/globals';
+import { backupAuthorizer } from '../../../operator/backup/backup-authorizer.js';
+import type { BackupRoutesOptions } from '../../../operator/backup/backup-routes.js';
+import { LivePage } from '../../../operator/page/live-page.js';
+import { createStatusServer } from '../../../operator/status-server.js';
+import type { StatusSource } from '../../../operator/status-server.js';
+import { SystemTimers } from '../../../operator/system-timers.js';
+import { proveFolder } from '../../../platform/access/folder-proof.js';
+import { listenOn } from '../../../platform/listen.js';
+import { createLogger } from '../../../platform/logger.js';
+import { Metrics } from '../../../platform/metrics/metrics.js';
+import { parseTarget } from '../../../core/backup/target-spec.js';
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
+import { ringOf } from '../../support/ring-of.js';
+import { RunningApi } from '../api/running-api.js';
+import { methods, routesWithoutEntry } from './express-routes.js';
+import { admin, callers, SecuredApi, send } from './secured-api.js';
+import type { HttpRequest } from './secured-api.js';
+
+const get = (...targets: string[]) => targets.map((target): HttpRequest => ({ method: 'GET', target }));
+const views = get(
+  ...['/', '/page/stream', '/ui/', '/v1/status', '/v1/safety', '/v1/ring'],
+  ...['/livez', '/readyz', '/startupz', '/metrics'],
+);
+const backupViews = get('/v1/backups', '/v1/backups/first');
+const startBackup = { method: 'POST', target: '/v1/backups', headers: { 'Content-Type': 'application/json' } };
+
+const secured = new SecuredApi();
+const open = new RunningApi();
+const folder = mkdtempSync(path.join(tmpdir(), 'kvorum-matrix-'));
+const logLines: string[] = [];
+let workerUrls: string[] = [];
+let backupsStarted = 0;
+
+const backups = {
+  authorize: backupAuthorizer({ keys: null, allowsPlain: true }, () => workerUrls),
+  backups: {
+    begin: () => ({ id: `backup-${(backupsStarted += 1)}` }),
+    progress: (id: string) => ({ id }),
+    current: null,
+    recent: [],
+  },
+  ...{ scheduled: null, log: { restorable: null }, target: parseTarget('/backups'), recipients: [] },
+} as unknown as BackupRoutesOptions;
+
+function controllerWith(options: { backups?: BackupRoutesOptions }): Server {
+  const source = {
+    ...{ status: () => ({ workers: [] }), ring: () => ringOf(7, 3, 'a'), safety: () => [] },
+    ...{ dataBrowser: () => 'http://localhost/ui/', pidOf: () => null, notReady: () => null },
+  } as unknown as StatusSource;
+  const { viewers } = new LivePage({
+    streamId: 'stream',
+    source: { controller: 'c', suspicionMs: 1_500, controllerView: () => null, active: () => 'c' },
+    askWorker: () => Promise.reject(new Error('there are no workers')),
+    timers: new SystemTimers(),
+  });
+  const write = (line: string) => void logLines.push(line);
+  const logger = createLogger({ level: 'info', format: 'json', fields: {}, write });
+  return createStatusServer({ id: 'c', source, metrics: new Metrics(), logger, viewers, ...options });
+}
+
+const local = { mode: 'local', server: controllerWith({ backups }), port: 0 };
+const kubernetes = { mode: 'Kubernetes', server: controllerWith({}), port: 0 };
+
+beforeAll(async () => {
+  await Promise.all([secured.api.start(), open.start()]);
+  for (const one of [local, kubernetes]) one.port = await listenOn(one.server, '127.0.0.1', 0);
+});
+afterAll(async () => {
+  for (const { server } of [local, kubernetes]) server.close().closeAllConnections();
+  await Promise.all([secured.api.stop(), open.stop()]);
+  rmSync(folder, { recursive: true });
+});
+
+describe.each([
+  ['local', local, [...views, ...backupViews], [startBackup]],
+  ['Kubernetes', kubernetes, views, []],
+] as const)('in %s mode', (_mode, controller, readOnly, mutations) => {
+  const entries = [...readOnly, ...mutations];
+
+  it('the matrix has an entry for every route', () => {
+    expect(routesWithoutEntry(controller.server.listeners('request')[0], entries)).toEqual([]);
+  });
+
+  it('views are public, and methods without an entry are rejected', async () => {
+    const before = backupsStarted;
+    for (const { target } of [...views, ...backupViews])
+      for (const method of methods) {
+        const isEntry = (entry: HttpRequest) => entry.method === method && entry.target === target;
+        if (mutations.some(isEntry)) continue;
+        const { status } = await send(controller.port, { method, target }, null);
+        // Express answers OPTIONS by itself for a nested router.
+        const rejected = method === 'OPTIONS' ? / (?:200|40[45])$/ : / 40[45]$/;
+        expect(`${method} ${target} ${status}`).toMatch(readOnly.some(isEntry) ? / (?:200|307)$/ : rejected);
+      }
+    expect(backupsStarted).toBe(before);
+  });
+});
+
+describe.each(['the configured target', 'a directory'])('a backup to %s', (destination) => {
+  async function attempt(workers: string[], token: string | null) {
+    workerUrls = workers;
+    const named = destination === 'a directory' ? { folder, proof: (await proveFolder(folder)).text } : {};
+    const before = backupsStarted;
+    const { status } = await send(local.port, { ...startBackup, body: JSON.stringify(named) }, token);
+    return { status, started: backupsStarted - before };
+  }
+  const unreachable = 'http://127.0.0.1:1';
+
+  it('is rejected without read permission for all keys', async () => {
+    for (const { name, token, permissions } of callers) {
+      const expected = { name, status: permissions === null ? 401 : 403, started: 0 };
+      expect({ name, ...(await attempt([secured.api.url('')], token)) }).toEqual(expected);
+    }
+  });
+
+  it('is started and logged with that permission, even if a worker is down', async () => {
+    expect(await attempt([unreachable, secured.api.url('')], admin)).toEqual({ status: 202, started: 1 });
+    expect(logLines.at(-1)).toContain('"who":"admin, by the token');
+  });
+
+  it('needs no token without access control', async () => {
+    expect(await attempt([open.url('')], null)).toEqual({ status: 202, started: 1 });
+  });
+
+  it('is rejected if no worker can authorize it', async () => {
+    for (const workers of [[], [unreachable]])
+      expect(await attempt(workers, admin)).toEqual({ status: 503, started: 0 });
+  });
+});

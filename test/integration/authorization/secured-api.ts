@@ -1,0 +1,204 @@
+/** A worker's API with access control, canary data, and one token for each set of permissions. */
+import { once } from 'node:events';
+import { Agent, request } from 'node:http';
+import type { IncomingMessage } from 'node:http';
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import type { Verb } from '../../../core/access/rights.js';
+import { AccessGate } from '../../../node/api/access/access-gate.js';
+import type { Store, WatchSink } from '../../../node/ports.js';
+import { Change } from '../../../node/watch/change.js';
+import type { Grant } from '../../../platform/access/access-document.js';
+import type { AuditLine } from '../../../platform/access/audit-log.js';
+import type { AuthMode } from '../../../platform/access/auth-mode.js';
+import { hashOfToken, newToken } from '../../../platform/access/static-token.js';
+import type { SubjectLimits } from '../../../platform/access/subject-limits.js';
+import { MemoryStore } from '../api/memory-store.js';
+import { RunningApi } from '../api/running-api.js';
+
+/** Verbs apply to the prefix `{t}a/`. `owner` is read permission for the prefix `{t}b/`. */
+const permissions = ['read', 'write', 'delete', 'owner', 'view'] as const;
+export type Permission = (typeof permissions)[number];
+
+export interface Caller {
+  name: string;
+  token: string | null;
+  /** Null if the caller is not authenticated. */
+  permissions: readonly Permission[] | null;
+}
+
+export const admin = newToken();
+
+/** Every subset of the permissions, and two unauthenticated callers. */
+export const callers: readonly Caller[] = [
+  { name: 'no token', token: null, permissions: null },
+  { name: 'unknown token', token: newToken(), permissions: null },
+  ...Array.from({ length: 2 ** permissions.length }, (_, bits) => {
+    const granted = permissions.filter((_permission, bit) => (bits & (1 << bit)) !== 0);
+    return { name: granted.join('+') || 'no permissions', token: newToken(), permissions: granted };
+  }),
+];
+
+/** Written in this order, so their versions are 3-1 to 3-6. The last two are adjacent to `{t}a/`. */
+const seed = [
+  ['{t}a/text', 'canary-a-value', 'text/canary-a'],
+  ['{t}a/number', '918273645', 'text/canary-a'],
+  ['{t}a/q/canary-a-name', 'canary-a-job', 'text/canary-a'],
+  ['{t}b/owner', 'canary-b-value', 'text/canary-b'],
+  ['{t}a.canary-c', 'canary-c-value', 'text/canary-c'],
+  ['{t}a0canary-c', 'canary-c-value', 'text/canary-c'],
+] as const;
+
+/** Returns the key names, values, content types and versions in a response that the caller may not read. */
+export function leaksIn(response: string, granted: readonly Permission[] | null): string[] {
+  const canaries = [
+    ...(granted?.includes('read') === true ? [] : [/canary-a|9182736\d\d|\b3-[123]\b/]),
+    ...(granted?.includes('owner') === true ? [] : [/canary-b|\b3-4\b/]),
+    /canary-c|\b3-[56]\b/,
+  ];
+  return canaries.flatMap((canary) => canary.exec(response)?.[0] ?? []);
+}
+
+function grantOf(name: string, token: string, rules: Grant['rules'], limits: Grant['limits'] = null): Grant {
+  return { name, subjects: [{ tokenSha256: hashOfToken(token) }], rules, limits };
+}
+
+const everything = [{ keys: ['*'], verbs: ['read', 'write', 'delete', 'view'] as Verb[] }];
+const grants = callers.flatMap(({ name, token, permissions: granted }) => {
+  if (token === null || granted === null) return [];
+  const rules = granted.map((one) =>
+    one === 'owner' ? { keys: ['{t}b/*'], verbs: ['read' as const] } : { keys: ['{t}a/*'], verbs: [one] },
+  );
+  return [grantOf(name, token, rules)];
+});
+
+/** Reports every watched row to a watcher, as if it had just been written. */
+class SeededStore extends MemoryStore {
+  constructor() {
+    super();
+    const precondition = { type: 'none', versions: null } as const;
+    for (const [key, value, contentType] of seed) {
+      const row = { key: Buffer.from(key), value: Buffer.from(value), contentType };
+      this.write({ type: 'put', ...row, precondition, idempotencyKey: '' }, () => undefined);
+    }
+    this.writes.length = 0;
+  }
+
+  override watch(watch: Parameters<Store['watch']>[0], sink: WatchSink) {
+    const start = () => {
+      const rows = [...this.rows].filter(([key]) =>
+        watch.watched.some(({ text, isPrefix }) => (isPrefix ? key.startsWith(text) : key === text)),
+      );
+      const changes = rows.map(([key, row]) => new Change({ ...row, kind: 'put', key: Buffer.from(key), created: true }));
+      sink.changes(changes);
+      sink.live();
+    };
+    return { ...super.watch(watch, sink), start };
+  }
+}
+
+export interface HttpRequest {
+  method: string;
+  target: string;
+  headers?: Record<string, string>;
+  body?: string;
+}
+
+export class SecuredApi {
+  store = new SeededStore();
+  readonly audit: AuditLine[] = [];
+  /** The rate limiter's clock, in milliseconds. It advances only when a test changes it. */
+  now = 0;
+  /** While not null, writes are applied and their outcomes wait here. */
+  heldWrites: (() => void)[] | null = null;
+  readonly gate = new AccessGate({
+    isOwn: () => false,
+    audit: { level: 'writes', tell: (line) => void this.audit.push(line) },
+    now: () => this.now,
+  });
+  readonly api: RunningApi;
+
+  constructor() {
+    const store: Store = {
+      write: (operation, done) =>
+        this.store.write(operation, (outcome) => {
+          if (this.heldWrites === null) done(outcome);
+          else this.heldWrites.push(() => done(outcome));
+        }),
+      read: (operation, done) => this.store.read(operation, done),
+      list: (query, done) => this.store.list(query, done),
+      history: (query, done) => this.store.history(query, done),
+      watch: (watch, sink) => this.store.watch(watch, sink),
+      ring: () => this.store.ring(),
+    };
+    this.api = new RunningApi({}, { store, gate: this.gate });
+    this.adopt([]);
+  }
+
+  /** Replaces the policy with the standard grants and `more`. */
+  adopt(more: readonly Grant[], mode: AuthMode = 'enforce'): void {
+    this.gate.adopt({ mode, grants: [grantOf('admin', admin, everything), ...grants, ...more], issuers: [] });
+  }
+
+  /** Returns a new token with all permissions and the given limits. Revokes the previous such token. */
+  limitedToken(limits: Partial<SubjectLimits>, mode: AuthMode = 'enforce'): string {
+    const token = newToken();
+    const all = { requestsPerSecond: Infinity, bytesPerSecond: Infinity, ...limits };
+    this.adopt([grantOf('limited', token, everything, all)], mode);
+    return token;
+  }
+
+  /** Restores the canary data and clears the audit log. */
+  reset(): void {
+    this.store = new SeededStore();
+    this.audit.length = 0;
+  }
+
+  releaseWrites(): void {
+    const held = this.heldWrites ?? [];
+    this.heldWrites = null;
+    for (const release of held) release();
+  }
+
+  send(sent: HttpRequest, token: string | null): Promise<HttpResponse> {
+    return send(this.api.port, sent, token);
+  }
+}
+
+export interface HttpResponse {
+  status: number;
+  /** Headers and body. */
+  text: string;
+}
+
+const agent = new Agent({ keepAlive: true });
+
+/** Sends a request to a local port. A watch is read up to its `live` event. */
+export async function send(port: number, sent: HttpRequest, token: string | null): Promise<HttpResponse> {
+  const { method, target: path, body = '' } = sent;
+  const credentials = token === null ? {} : { Authorization: `Bearer ${token}` };
+  const headers = { ...sent.headers, ...credentials, 'Content-Length': Buffer.byteLength(body) };
+  const outgoing = request({ host: '127.0.0.1', port, method, path, headers, agent });
+  const [response] = (await once(outgoing.end(body), 'response')) as [IncomingMessage];
+  let text = `${response.rawHeaders.join('\n')}\n\n`;
+  for await (const chunk of response) {
+    text += String(chunk);
+    if (text.includes('event: live') || path === '/page/stream') break;
+  }
+  return { status: response.statusCode ?? 0, text };
+}
+
+/** Returns a request as it is sent on a socket. */
+export function serialize({ method, target, headers = {}, body = '' }: HttpRequest, token: string): string {
+  const all = { Host: 'localhost', Authorization: `Bearer ${token}`, 'Content-Length': body.length, ...headers };
+  const lines = Object.entries(all).map(([name, value]) => `${name}: ${value}\r\n`);
+  return `${method} ${target} HTTP/1.1\r\n${lines.join('')}\r\n${body}`;
+}
+
+/** Resolves when a condition holds. Rejects after 20 seconds. */
+export async function until(condition: () => boolean): Promise<void> {
+  const deadline = performance.now() + 20_000;
+  while (!condition()) {
+    if (performance.now() > deadline) throw new Error(`timed out waiting for ${String(condition)}`);
+    await nextTurn();
+  }
+}
