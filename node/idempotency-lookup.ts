@@ -1,18 +1,20 @@
 /** Reads the idempotency record of a write from the table. */
 import { Buffer } from 'node:buffer';
-import { hash } from 'node:crypto';
+import { createHash, hash } from 'node:crypto';
 import { scopedRecordId } from '../core/protocol/idempotency.js';
 import type { WriteOperation } from '../core/protocol/operation.js';
 import type { IdempotencyLookup } from '../core/replication/primary/idempotency.js';
 import type { Table } from './ports.js';
 
-/** Reused for small inputs, for which allocation costs more than hashing. */
+/** Reused for small inputs, for which creating a hash object costs more than hashing. */
 const scratch = Buffer.allocUnsafeSlow(16 * 1024);
 const noBytes = new Uint8Array(0);
 
 function sha256(text: string, bytes: Uint8Array = noBytes): string {
   const length = text.length + bytes.length;
-  const input = length <= scratch.length ? scratch.subarray(0, length) : Buffer.allocUnsafe(length);
+  if (length > scratch.length)
+    return createHash('sha256').update(text, 'latin1').update(bytes).digest('base64url');
+  const input = scratch.subarray(0, length);
   input.write(text, 'latin1');
   input.set(bytes, text.length);
   return hash('sha256', input, 'base64url');
