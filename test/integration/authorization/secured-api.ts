@@ -92,7 +92,7 @@ class SeededStore extends MemoryStore {
       sink.changes(changes);
       sink.live();
     };
-    return { ...super.watch(watch, sink), start };
+    return { ...super.watch(watch, sink), start, resume: () => void sink.live() };
   }
 }
 
