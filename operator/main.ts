@@ -66,6 +66,7 @@ import { restartSafety } from '../core/control/status/restart-safety.js';
 import type { RestartSafety } from '../core/control/status/restart-safety.js';
 import type { Limits } from '../core/limits.js';
 import type { Values } from '../platform/configuration/setting.js';
+import type { Admission } from '../platform/stream/carrier.js';
 import type { Logger } from '../platform/logger.js';
 
 const ringFile = 'ring.json';
@@ -156,8 +157,7 @@ async function runLocally(
     measurements,
     now: () => clock.now(),
   });
-  const authorize = backupAuthorizer(connecting.admission, () => controller.status().workers.map((w) => w.url));
-  const backups = { clusterId, ...backupsOf(controller, values, timers, measurements), authorize };
+  const backups = { clusterId, ...backupsOf(controller, values, timers, measurements, connecting.admission) };
   const source = { ...sourceOf(controller, links), backup: seen.backup };
   const shown = { source, viewers: page.viewers, doors: values, backups };
   const server = createStatusServer({ id, metrics, logger, ...shown });
@@ -174,11 +174,14 @@ async function runLocally(
 
 /** Made by the schedule that was given at the start, and when somebody asks. */
 function backupsOf(
-  { backups, log }: Controller,
+  controller: Controller,
   values: ControllerValues,
   timers: SystemTimers,
   measured: OperatorMeasurements,
+  admission: Admission,
 ) {
+  const { backups, log } = controller;
+  const authorize = backupAuthorizer(admission, () => controller.status().workers.map(({ url }) => url));
   const { backupEncryptTo: recipients } = values;
   const place = parseTarget(values.backupTo);
   const target = place === null ? null : encryptedTo(place, recipients);
@@ -189,7 +192,7 @@ function backupsOf(
   const { backupLogEveryMs: everyMs, backupLogKeepMs: keepMs } = values;
   log.want(target === null ? null : { target, everyMs, keepMs });
   scheduled?.start();
-  return { backups, scheduled, target, recipients, log: measured.log };
+  return { authorize, backups, scheduled, target, recipients, log: measured.log };
 }
 
 function sourceOf(controller: Controller, links: TcpLinks): StatusSource {

@@ -56,7 +56,7 @@ export class AuditLog {
     private readonly wall: () => number = Date.now,
   ) {}
 
-  /** True while so many records wait to be written that new writes must be rejected. */
+  /** Whether more than 16 MiB of records are unwritten, so that new writes must be rejected. */
   get isBacklogged(): boolean {
     return this.output.backlogBytes > backlogBytesMax;
   }

@@ -84,7 +84,8 @@ it('starts a backup only for a token that may read all keys', async () => {
   expect(backup(admin)).toMatchObject({ status: 0 });
   const views = ['/v1/status', '/v1/safety', '/v1/ring', '/v1/backups', '/metrics'];
   for (const url of [...views.map((view) => cluster.controller + view), `${cluster.workerUrl(0)}/metrics`])
-    expect(await (await fetch(url)).text()).not.toContain('canary');
+    // The server may have closed an idle connection while the command was running.
+    expect(await eventually(url, async () => (await fetch(url)).text())).not.toContain('canary');
 });
 
 it('does not send a token in plaintext to the remote controller of a cluster with TLS', () => {

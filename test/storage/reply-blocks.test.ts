@@ -70,15 +70,18 @@ describe('remembered replies in blocks', () => {
     expect(['a', 'b', 'c'].map((key) => seqOf(table, key))).toEqual([null, 3, 5]);
   });
 
-  it.each([plainFormat, newestFormat])('are found by scope, whatever the fingerprint (format %d)', (format) => {
-    const table = open();
-    const idOf = (key: string, value: string) =>
-      recordIdOf({ ...put(key), value: Buffer.from(value), idempotencyKey: 'i' });
-    write(table, [keyed(1, idOf('a', '1')), keyed(2, idOf('b', '1')), keyed(3, 'i')], format);
-    expect(table.getReply(1, idOf('a', '2'))?.idempotencyKey).toBe(idOf('a', '1'));
-    const ids = [idOf('a', '1'), idOf('b', '2'), idOf('c', '1'), 'i'];
-    expect(ids.map((id) => seqOf(table, id))).toEqual([1, 2, null, 3]);
-  });
+  it.each([plainFormat, newestFormat])(
+    'are found by scope, whatever the fingerprint (format %d)',
+    (format) => {
+      const table = open();
+      const idOf = (key: string, value: string) =>
+        recordIdOf({ ...put(key), value: Buffer.from(value), idempotencyKey: 'i' });
+      write(table, [keyed(1, idOf('a', '1')), keyed(2, idOf('b', '1')), keyed(3, 'i')], format);
+      expect(table.getReply(1, idOf('a', '2'))?.idempotencyKey).toBe(idOf('a', '1'));
+      const ids = [idOf('a', '1'), idOf('b', '2'), idOf('c', '1'), 'i'];
+      expect(ids.map((id) => seqOf(table, id))).toEqual([1, 2, null, 3]);
+    },
+  );
 
   it('are forgotten by age and number, but no young one', () => {
     const table = open();

@@ -32,7 +32,7 @@ type RecordIdentity = Pick<EntryContent, 'idempotencyKey' | 'digest'>;
 
 const noRecord: RecordIdentity = { idempotencyKey: '', digest: 0 };
 
-/** Returns the sequence number of the write's record if it is in an entry that the table does not have yet. */
+/** Returns the sequence number of the write's record if its entry is not applied to the table yet. */
 export function unappliedRecordSeq(
   leader: Leader,
   operation: WriteOperation,

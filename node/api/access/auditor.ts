@@ -8,7 +8,7 @@ import { isWrite, needsOf } from './needs.js';
 
 export interface AuditSink {
   level: AuditLevel;
-  /** True while so many records wait to be written that new writes must be rejected. */
+  /** Whether the backlog of unwritten records is full, so that new writes must be rejected. */
   readonly isBacklogged?: boolean;
   tell(line: AuditLine): void;
 }

@@ -93,7 +93,15 @@ class Subject {
     const nothing = () => undefined;
     const proved = () => Promise.resolve();
     const unlimited = { admit: nothing, start: nothing, charge: nothing, delayMs: () => 0 };
-    const gate = { isOpen: false, check, identify, proved, ...unlimited, answered: nothing, onChange: nothing };
+    const gate = {
+      isOpen: false,
+      check,
+      identify,
+      proved,
+      ...unlimited,
+      answered: nothing,
+      onChange: nothing,
+    };
     this.api = new RunningApi({}, { store, gate });
   }
 

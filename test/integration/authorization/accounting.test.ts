@@ -26,7 +26,9 @@ function importOf(rows: number, valueBytes: number, query = ''): HttpRequest {
 async function expectAdmitted(request: HttpRequest, token: string, admitted: number): Promise<void> {
   secured.store.held = [];
   const statuses: number[] = [];
-  const all = Array.from({ length: 10 }, async () => statuses.push((await secured.send(request, token)).status));
+  const all = Array.from({ length: 10 }, async () =>
+    statuses.push((await secured.send(request, token)).status),
+  );
   await until(() => statuses.length + (secured.store.held?.length ?? 0) === 10);
   expect(statuses).toEqual(Array.from({ length: 10 - admitted }, () => 429));
   secured.store.release();
@@ -56,7 +58,10 @@ describe('the request limit', () => {
 describe('the byte limit', () => {
   it('bounds uploads whose headers were all admitted before any body arrived', async () => {
     const token = secured.limitedToken({ bytesPerSecond: 1_000 });
-    const head = serialize({ ...put, body: '', headers: { 'Content-Length': '600', Expect: '100-continue' } }, token);
+    const head = serialize(
+      { ...put, body: '', headers: { 'Content-Length': '600', Expect: '100-continue' } },
+      token,
+    );
     const connections = Array.from({ length: 5 }, () => secured.api.connect());
     for (const connection of connections) connection.send(head);
     await Promise.all(connections.map((connection) => connection.untilReceived('100 Continue')));
@@ -130,7 +135,10 @@ it('does not store buffered rows of an import after its token is revoked', async
 it('omits the row that an older primary returns when the owner of a dependent key is missing', () => {
   const row = { key: Buffer.from('a'), version: { epoch: 3, seq: 1 }, contentType: '' };
   const rows = [{ ...row, value: Buffer.from('canary') }];
-  const outcome = { type: 'unchanged', result: encodeResult({ outcome: 'noOwner', numbers: [], rows }) } as const;
+  const outcome = {
+    type: 'unchanged',
+    result: encodeResult({ outcome: 'noOwner', numbers: [], rows }),
+  } as const;
   const reply = failureReply(outcome, resultOf(outcome));
   expect(reply?.status).toBe(412);
   expect(Buffer.from(reply?.body ?? '').toString()).not.toContain('canary');

@@ -27,7 +27,11 @@ const views = get(
   ...['/livez', '/readyz', '/startupz', '/metrics'],
 );
 const backupViews = get('/v1/backups', '/v1/backups/first');
-const startBackup = { method: 'POST', target: '/v1/backups', headers: { 'Content-Type': 'application/json' } };
+const startBackup = {
+  method: 'POST',
+  target: '/v1/backups',
+  headers: { 'Content-Type': 'application/json' },
+};
 
 const secured = new SecuredApi();
 const open = new RunningApi();

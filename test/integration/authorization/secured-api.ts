@@ -88,7 +88,9 @@ class SeededStore extends MemoryStore {
       const rows = [...this.rows].filter(([key]) =>
         watch.watched.some(({ text, isPrefix }) => (isPrefix ? key.startsWith(text) : key === text)),
       );
-      const changes = rows.map(([key, row]) => new Change({ ...row, kind: 'put', key: Buffer.from(key), created: true }));
+      const changes = rows.map(
+        ([key, row]) => new Change({ ...row, kind: 'put', key: Buffer.from(key), created: true }),
+      );
       sink.changes(changes);
       sink.live();
     };
@@ -189,7 +191,12 @@ export async function send(port: number, sent: HttpRequest, token: string | null
 
 /** Returns a request as it is sent on a socket. */
 export function serialize({ method, target, headers = {}, body = '' }: HttpRequest, token: string): string {
-  const all = { Host: 'localhost', Authorization: `Bearer ${token}`, 'Content-Length': body.length, ...headers };
+  const all = {
+    Host: 'localhost',
+    Authorization: `Bearer ${token}`,
+    'Content-Length': body.length,
+    ...headers,
+  };
   const lines = Object.entries(all).map(([name, value]) => `${name}: ${value}\r\n`);
   return `${method} ${target} HTTP/1.1\r\n${lines.join('')}\r\n${body}`;
 }

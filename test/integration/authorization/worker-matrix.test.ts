@@ -38,7 +38,8 @@ const operations = Object.entries(openApiDocument.paths).flatMap(([path, item]) 
   return Object.entries(byMethod as Record<string, Operation>).map(([name, operation]) => {
     const method = name.toUpperCase();
     const [prefix = '', parameter] = path.split('{');
-    const isOnPath = (entry: Entry) => (parameter ? pathOf(entry).startsWith(prefix) : pathOf(entry) === path);
+    const isOnPath = (entry: Entry) =>
+      parameter ? pathOf(entry).startsWith(prefix) : pathOf(entry) === path;
     const own = entries.filter((entry) => entry.method === method && isOnPath(entry));
     const parameters = [...shared, ...(operation.parameters ?? [])].filter((one) => one.in !== 'path');
     return { ...operation, method, path, parameters, own };
@@ -132,11 +133,15 @@ async function checkCaller(entry: Entry, caller: Caller, isRetry: boolean): Prom
   const rejection = rejectionOf(entry, caller);
   const isAudited = auditedWrites().some(({ who }) => who.startsWith(`${caller.name},`));
   // An error may repeat the version that the request asked for.
-  const leaks = leaksIn(text.replaceAll(/(?<=version=).*/.exec(entry.target)?.[0] ?? '', ''), caller.permissions);
+  const leaks = leaksIn(
+    text.replaceAll(/(?<=version=).*/.exec(entry.target)?.[0] ?? '', ''),
+    caller.permissions,
+  );
   const found = { caller: caller.name, isRetry, status, leaks };
   const permitted = isRetry && status < 400 ? status : entry.status;
   expect(found).toEqual({ ...found, status: rejection ?? permitted, leaks: [] });
-  if (isApplied) expect({ ...found, rejection, isAudited }).toEqual({ ...found, rejection: null, isAudited: true });
+  if (isApplied)
+    expect({ ...found, rejection, isAudited }).toEqual({ ...found, rejection: null, isAudited: true });
 }
 
 /** Pipelines a write behind a read, and resets the connection after the write is applied. */

@@ -116,14 +116,17 @@ describe('the audit log', () => {
     ['denied', 'performed'],
     ['writes', 'overloaded'],
     ['all', 'overloaded'],
-  ] as const)('at the level %s with a full backlog, reports writes as %s and serves reads', (level, result) => {
-    const { gate, ask, output } = audited(level);
-    output.backlogBytes = 17 * 1024 * 1024;
-    const operation = { key, consistency: 'linearizable', atLeast: null, headOnly: false } as const;
-    const get: Call = { type: 'read', operation, ifMatch: null, ifNoneMatch: null, waitMs: 0 };
-    expect([ask(put), ask({ type: 'import' }), ask(get)]).toEqual([result, result, 'performed']);
-    expect(gate.delayMs(visit) > 0).toBe(result === 'overloaded');
-    output.backlogBytes = 0;
-    expect(ask(put)).toBe('performed');
-  });
+  ] as const)(
+    'at the level %s with a full backlog, reports writes as %s and serves reads',
+    (level, result) => {
+      const { gate, ask, output } = audited(level);
+      output.backlogBytes = 17 * 1024 * 1024;
+      const operation = { key, consistency: 'linearizable', atLeast: null, headOnly: false } as const;
+      const get: Call = { type: 'read', operation, ifMatch: null, ifNoneMatch: null, waitMs: 0 };
+      expect([ask(put), ask({ type: 'import' }), ask(get)]).toEqual([result, result, 'performed']);
+      expect(gate.delayMs(visit) > 0).toBe(result === 'overloaded');
+      output.backlogBytes = 0;
+      expect(ask(put)).toBe('performed');
+    },
+  );
 });
