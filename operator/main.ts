@@ -6,10 +6,8 @@ import path from 'node:path';
 import { modeOf, processSettings, readControllerConfiguration } from './config.js';
 import { exposeController } from './metrics/expose-controller.js';
 import { OperatorMeasurements } from './metrics/operator-measurements.js';
-import { backupAuthorizer } from './backup/backup-authorizer.js';
 import { backupHealth } from './backup/backup-health.js';
 import { finalRestorePointMs, writeFinalRestorePoint } from './backup/final-restore-point.js';
-import { ScheduledBackups } from './backup/scheduled-backups.js';
 import { Controller, idleTicks } from './controller.js';
 import { ClusterEvents } from './events/cluster-events.js';
 import { readDefinition, readOtherDefinitions } from './kubernetes/custom-resource-definition.js';
@@ -20,6 +18,7 @@ import { kubernetesSettings, leaseProblems } from './kubernetes/settings.js';
 import { watchProcess } from './links/process-watch.js';
 import { TcpLinks } from './links/tcp-links.js';
 import { EventFile } from './local/event-file.js';
+import { backupsOf } from './local/local-backups.js';
 import { LocalRingStore } from './local/local-ring-store.js';
 import { LocalWorkers } from './local/local-workers.js';
 import { readPublic } from './links/public-json.js';
@@ -54,11 +53,9 @@ import { streamSettings } from '../platform/stream/framed-stream.js';
 import { StreamMetrics } from '../platform/stream/stream-metrics.js';
 import { Ticker } from '../platform/time/ticker.js';
 import type { Server } from 'node:http';
-import type { ControllerConfiguration, ControllerValues } from './config.js';
+import type { ControllerConfiguration } from './config.js';
 import type { ControllerHostOptions } from './kubernetes/controller-host.js';
 import type { StatusSource } from './status-server.js';
-import { parseKeep } from '../core/backup/retention.js';
-import { encryptedTo, parseTarget } from '../core/backup/target-spec.js';
 import { noPartitions } from '../core/control/status/cluster-status.js';
 import type { ClusterStatus } from '../core/control/status/cluster-status.js';
 import type { ControllerView } from '../core/control/status/controller-view.js';
@@ -66,7 +63,6 @@ import { restartSafety } from '../core/control/status/restart-safety.js';
 import type { RestartSafety } from '../core/control/status/restart-safety.js';
 import type { Limits } from '../core/limits.js';
 import type { Values } from '../platform/configuration/setting.js';
-import type { Admission } from '../platform/stream/carrier.js';
 import type { Logger } from '../platform/logger.js';
 
 const ringFile = 'ring.json';
@@ -170,29 +166,6 @@ async function runLocally(
   ticks.start();
   logger.info('controller started', { id, clusterId, host: values.host, port, pid: process.pid });
   stopInOrder(logger, { ticks, controller, links, server, timers });
-}
-
-/** Made by the schedule that was given at the start, and when somebody asks. */
-function backupsOf(
-  controller: Controller,
-  values: ControllerValues,
-  timers: SystemTimers,
-  measured: OperatorMeasurements,
-  admission: Admission,
-) {
-  const { backups, log } = controller;
-  const authorize = backupAuthorizer(admission, () => controller.status().workers.map(({ url }) => url));
-  const { backupEncryptTo: recipients } = values;
-  const place = parseTarget(values.backupTo);
-  const target = place === null ? null : encryptedTo(place, recipients);
-  const schedule = { times: values.backupAt, keep: parseKeep(values.backupKeep) };
-  measured.backups.hasTarget = target !== null;
-  const scheduled =
-    target === null ? null : new ScheduledBackups({ target, ...schedule }, backups, timers, measured.backups);
-  const { backupLogEveryMs: everyMs, backupLogKeepMs: keepMs } = values;
-  log.want(target === null ? null : { target, everyMs, keepMs });
-  scheduled?.start();
-  return { authorize, backups, scheduled, target, recipients, log: measured.log };
 }
 
 function sourceOf(controller: Controller, links: TcpLinks): StatusSource {
