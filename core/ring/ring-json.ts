@@ -86,6 +86,7 @@ export function ringOf(document: unknown): RingRecord {
   };
   const { partitionCount, partitions, epochCounter } = record;
   require(Number.isInteger(Math.log2(partitionCount)), 'partitionCount is not a power of two');
+  require(record.replicationFactor > 0, 'replicationFactor is 0');
   require(partitions.length === partitionCount, 'partitions are not as many as partitionCount says');
   partitions.forEach((partition, index) => {
     require(partition.attempt <= epochCounter, `partitions[${index}].attempt is above epochCounter`);
@@ -96,8 +97,8 @@ export function ringOf(document: unknown): RingRecord {
 /** Before its fields: what a newer format has more of is no corruption. */
 function refuseNewerFormat(document: unknown): void {
   const version = (document as { formatVersion?: unknown } | null)?.formatVersion;
-  const isNewer = typeof version === 'number' && version > documentFormats.data2;
-  require(!isNewer, `a newer release wrote it, in format ${String(version)}: start that release again`);
+  if (typeof version === 'number' && version > documentFormats.data2)
+    throw new RingJsonError(`a newer release wrote it, in format ${version}: start that release again`);
 }
 
 function dataFormat(version: unknown): DataFormat {
@@ -148,13 +149,20 @@ function identifier(value: unknown, place: string): string {
   return printable(value, place, 128);
 }
 
+/** Rejects names that every object inherits, since a lookup in `members` would find them. */
+function workerId(value: unknown, place: string): WorkerId {
+  const id = identifier(value, place);
+  require(!(id in Object.prototype), `${place} is a reserved name`);
+  return id;
+}
+
 function membersOf(value: unknown): Record<WorkerId, Member> {
   require(typeof value === 'object' && value !== null && !Array.isArray(value), 'members is not an object');
   const entries = Object.entries(value);
   require(entries.length <= membersMax, `members are more than ${membersMax}`);
   return Object.fromEntries(
     entries.map(([id, member]) => [
-      identifier(id, 'a member’s id'),
+      workerId(id, 'a member’s id'),
       memberOf(member, `members.${id.slice(0, 128)}`),
     ]),
   );
@@ -176,7 +184,7 @@ function memberOf(value: unknown, place: string): Member {
 function identityOf(value: unknown, place: string): Identity {
   const fields = fieldsOf(value, place, ['id', 'storeId']);
   return {
-    id: identifier(fields.id, `${place}.id`),
+    id: workerId(fields.id, `${place}.id`),
     storeId: identifier(fields.storeId, `${place}.storeId`),
   };
 }

@@ -42,6 +42,7 @@ export function ringNotesOf(value: unknown): RingNotes | null {
   if (typeof value !== 'object' || value === null) return null;
   const { life, epochsAbove, homes, stores, losses = [] } = value as Record<string, unknown>;
   if (typeof life !== 'string' || typeof epochsAbove !== 'number') return null;
+  if (!Number.isSafeInteger(epochsAbove) || epochsAbove < 0) return null;
   if (!Array.isArray(homes) || !Array.isArray(stores) || !Array.isArray(losses)) return null;
   if (homes.length > homesMax || stores.length > storesMax || losses.length > lossesMax) return null;
   const areTexts = homes.every((home) => typeof home === 'string');
