@@ -3,12 +3,15 @@
 #   kubectl apply --server-side -f manifests/kvorum.yaml
 # The definition of KvorumCluster comes first; where it is new, apply the file a second time.
 ---
-# What a KvorumAccess is. Helm installs this file once and never changes it again; the operator carries the same file in its
-# image and applies it at its start, so that the definition keeps up with the operator.
+# The KvorumAccess CRD. Helm does not upgrade CRDs; the operator applies this file if the installed revision is lower.
+# After editing it, run `npm run generate` to update the revision and the digest.
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata:
   name: kvorumaccesses.kvorum.dev
+  annotations:
+    kvorum.dev/schema-revision: '1'
+    kvorum.dev/schema-digest: 'ce9202ed50866828'
   labels:
     app.kubernetes.io/name: kvorum
     app.kubernetes.io/component: definition
@@ -46,6 +49,7 @@ spec:
           jsonPath: .metadata.creationTimestamp
       schema:
         openAPIV3Schema:
+          title: KvorumAccess, schema revision 1
           type: object
           description: >-
             Who may do what in a Kvorum cluster of the same namespace. Objects only allow, and what they allow to somebody adds up.
@@ -191,11 +195,15 @@ spec:
                         type: string
                         format: date-time
 ---
-# What a KvorumBackup is. Helm installs this file once and never changes it again; the operator applies the same file at its start.
+# The KvorumBackup CRD. Helm does not upgrade CRDs; the operator applies this file if the installed revision is lower.
+# After editing it, run `npm run generate` to update the revision and the digest.
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata:
   name: kvorumbackups.kvorum.dev
+  annotations:
+    kvorum.dev/schema-revision: '1'
+    kvorum.dev/schema-digest: 'c562738e761c55c3'
   labels:
     app.kubernetes.io/name: kvorum
     app.kubernetes.io/component: definition
@@ -236,6 +244,7 @@ spec:
           jsonPath: .metadata.creationTimestamp
       schema:
         openAPIV3Schema:
+          title: KvorumBackup, schema revision 1
           type: object
           description: One backup of a KvorumCluster. Deleting it deletes no data.
           required: [spec]
@@ -310,12 +319,15 @@ spec:
                       lastTransitionTime:
                         type: string
 ---
-# What a KvorumBackupSchedule is. Helm installs this file once and never changes it again; the operator applies the same file at
-# its start.
+# The KvorumBackupSchedule CRD. Helm does not upgrade CRDs; the operator applies this file if the installed revision is lower.
+# After editing it, run `npm run generate` to update the revision and the digest.
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata:
   name: kvorumbackupschedules.kvorum.dev
+  annotations:
+    kvorum.dev/schema-revision: '1'
+    kvorum.dev/schema-digest: '13c7be36cdecfc3a'
   labels:
     app.kubernetes.io/name: kvorum
     app.kubernetes.io/component: definition
@@ -353,6 +365,7 @@ spec:
           jsonPath: .status.message
       schema:
         openAPIV3Schema:
+          title: KvorumBackupSchedule, schema revision 1
           type: object
           description: Makes KvorumBackups of a KvorumCluster, and deletes old ones.
           required: [spec]
@@ -463,12 +476,15 @@ spec:
                 message:
                   type: string
 ---
-# What a KvorumCluster is. Helm installs this file once and never changes it again; the operator carries the same file in its
-# image and applies it at its start, so that the definition keeps up with the operator.
+# The KvorumCluster CRD. Helm does not upgrade CRDs; the operator applies this file if the installed revision is lower.
+# After editing it, run `npm run generate` to update the revision and the digest.
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata:
   name: kvorumclusters.kvorum.dev
+  annotations:
+    kvorum.dev/schema-revision: '1'
+    kvorum.dev/schema-digest: '563a572e78504ae0'
   labels:
     app.kubernetes.io/name: kvorum
     app.kubernetes.io/component: definition
@@ -524,6 +540,7 @@ spec:
           jsonPath: .metadata.creationTimestamp
       schema:
         openAPIV3Schema:
+          title: KvorumCluster, schema revision 1
           type: object
           description: A Kvorum cluster; a fault-tolerant key-value store whose workers, volumes and repairs the operator looks after.
           required: [spec]
@@ -995,6 +1012,11 @@ spec:
                     message: Waiting for the operator
                     lastTransitionTime: '1970-01-01T00:00:00Z'
               properties:
+                schema:
+                  type: object
+                  description: Markers by which the operator detects that an older CRD has pruned this object.
+                  properties:
+                    revision1: { type: boolean }
                 observedGeneration:
                   type: integer
                   format: int64
@@ -1077,11 +1099,15 @@ spec:
                         type: string
                         format: date-time
 ---
-# What a KvorumRestore is. Helm installs this file once and never changes it again; the operator applies the same file at its start.
+# The KvorumRestore CRD. Helm does not upgrade CRDs; the operator applies this file if the installed revision is lower.
+# After editing it, run `npm run generate` to update the revision and the digest.
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata:
   name: kvorumrestores.kvorum.dev
+  annotations:
+    kvorum.dev/schema-revision: '1'
+    kvorum.dev/schema-digest: 'ba866b28a874b4cb'
   labels:
     app.kubernetes.io/name: kvorum
     app.kubernetes.io/component: definition
@@ -1119,6 +1145,7 @@ spec:
           jsonPath: .metadata.creationTimestamp
       schema:
         openAPIV3Schema:
+          title: KvorumRestore, schema revision 1
           type: object
           description: Brings keys of a backup back into a KvorumCluster that runs.
           required: [spec]
@@ -1468,7 +1495,7 @@ rules:
   - apiGroups: ['']
     resources: [persistentvolumes]
     verbs: [get]
-  # Helm installs the definitions but never upgrades them.
+  # The operator detects outdated CRDs and, unless crds.manage is false, upgrades them. Helm never does.
   - apiGroups: [apiextensions.k8s.io]
     resources: [customresourcedefinitions]
     resourceNames:
@@ -1477,7 +1504,7 @@ rules:
       - kvorumbackups.kvorum.dev
       - kvorumbackupschedules.kvorum.dev
       - kvorumrestores.kvorum.dev
-    verbs: [get, create, patch]
+    verbs: [get, list, watch, create, patch]
   # Public keys, by which workers check the tokens of ServiceAccounts.
   - nonResourceURLs: [/.well-known/openid-configuration, /openid/v1/jwks]
     verbs: [get]
@@ -1538,7 +1565,7 @@ rules:
   - apiGroups: ['']
     resources: [services]
     verbs: [get, create, patch]
-  # The ring record.
+  # The ring, the record of the spec, and the CA certificate.
   - apiGroups: ['']
     resources: [configmaps]
     verbs: [get, create, update]

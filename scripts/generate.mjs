@@ -1,10 +1,11 @@
-// Writes every file of this repository that is made from others: alerts, dashboards, manifests and the tables
-// of docs/monitoring.md.
+// Writes every file of this repository that is made from others: alerts, dashboards, CRD revisions, manifests
+// and the tables of docs/monitoring.md.
 //   npm run generate                writes them
 //   npm run generate -- --check     names those that are not as they would be made now
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { monitoringFiles } from '../dist/monitoring/monitoring-files.js';
+import { revisedDefinitions } from './generate/crd-revisions.mjs';
 import { withMetricsTables } from './generate/metrics-tables.mjs';
 import { plainManifests } from './generate/plain-manifests.mjs';
 
@@ -12,7 +13,9 @@ const root = path.resolve(import.meta.dirname, '..');
 const page = 'docs/monitoring.md';
 
 const files = monitoringFiles(withMetricsTables(readFileSync(path.join(root, page), 'utf8')));
-const manifests = plainManifests(root);
+const definitions = revisedDefinitions(root);
+for (const [name, text] of definitions) files.set(name, text);
+const manifests = plainManifests(root, [...definitions.values()]);
 if (manifests === undefined) console.log('manifests/kvorum.yaml: left out, since there is no Helm here');
 else files.set('manifests/kvorum.yaml', manifests);
 

@@ -144,12 +144,17 @@ serviceAccount:
   # Annotations, for cloud identities for instance.
   annotations: {}
 
+crds:
+  # false: the operator never writes the CRDs, for example because a GitOps tool applies charts/kvorum/crds. Apply them before
+  # each upgrade: the operator suspends reconciliation while they are outdated.
+  manage: true
+
 rbac:
   # false: no Role, ClusterRole or bindings are made; whoever runs the cluster grants the rights.
   create: true
   # The few rights that no namespace can hold: reading nodes and volumes (to put replicas into different zones, and to replace
   # volumes that went with a node), and keeping the definition of KvorumCluster current. false: zones are not known, such volumes
-  # are replaced by hand, and the definition is upgraded by hand (kubectl apply -f charts/kvorum/crds).
+  # are replaced by hand, and the definition is upgraded by hand (see docs/kubernetes.md).
   clusterWide: true
 
 # ---- who may connect --------------------------------------------------------------------------------------------------

@@ -1,6 +1,5 @@
 // manifests/kvorum.yaml: what the chart makes with its defaults, for those who use kubectl alone.
 import { spawnSync } from 'node:child_process';
-import { readFileSync, readdirSync } from 'node:fs';
 import path from 'node:path';
 
 const introduction = `# Kvorum without Helm: what the chart makes for a release 'kv' in namespace 'default'.
@@ -10,7 +9,7 @@ const introduction = `# Kvorum without Helm: what the chart makes for a release 
 `;
 
 /** The file's text; undefined where there is no Helm, which KVORUM_HELM names if it is not on the PATH. */
-export function plainManifests(root) {
+export function plainManifests(root, definitions) {
   const chart = path.join(root, 'charts', 'kvorum');
   const helm = process.env.KVORUM_HELM || 'helm';
   const commandArguments = ['template', 'kv', chart, '--namespace', 'default', '--no-hooks', '--skip-tests'];
@@ -23,13 +22,8 @@ export function plainManifests(root) {
     .filter((document) => /^kind:/m.test(document))
     // Helm orders by kind, and which kind comes first has changed between its versions.
     .sort();
-  const documents = [...definitions(chart), ...objects];
+  const documents = [...definitions.map((text) => text.trim()), ...objects];
   return introduction + documents.map((document) => `---\n${withoutHelm(document)}\n`).join('');
-}
-
-function definitions(chart) {
-  const folder = path.join(chart, 'crds');
-  return readdirSync(folder).map((name) => readFileSync(path.join(folder, name), 'utf8').trim());
 }
 
 /** These objects are not Helm's. */

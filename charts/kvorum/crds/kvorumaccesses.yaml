@@ -1,9 +1,12 @@
-# What a KvorumAccess is. Helm installs this file once and never changes it again; the operator carries the same file in its
-# image and applies it at its start, so that the definition keeps up with the operator.
+# The KvorumAccess CRD. Helm does not upgrade CRDs; the operator applies this file if the installed revision is lower.
+# After editing it, run `npm run generate` to update the revision and the digest.
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata:
   name: kvorumaccesses.kvorum.dev
+  annotations:
+    kvorum.dev/schema-revision: '1'
+    kvorum.dev/schema-digest: 'ce9202ed50866828'
   labels:
     app.kubernetes.io/name: kvorum
     app.kubernetes.io/component: definition
@@ -41,6 +44,7 @@ spec:
           jsonPath: .metadata.creationTimestamp
       schema:
         openAPIV3Schema:
+          title: KvorumAccess, schema revision 1
           type: object
           description: >-
             Who may do what in a Kvorum cluster of the same namespace. Objects only allow, and what they allow to somebody adds up.

@@ -1,8 +1,12 @@
-# What a KvorumBackup is. Helm installs this file once and never changes it again; the operator applies the same file at its start.
+# The KvorumBackup CRD. Helm does not upgrade CRDs; the operator applies this file if the installed revision is lower.
+# After editing it, run `npm run generate` to update the revision and the digest.
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata:
   name: kvorumbackups.kvorum.dev
+  annotations:
+    kvorum.dev/schema-revision: '1'
+    kvorum.dev/schema-digest: 'c562738e761c55c3'
   labels:
     app.kubernetes.io/name: kvorum
     app.kubernetes.io/component: definition
@@ -43,6 +47,7 @@ spec:
           jsonPath: .metadata.creationTimestamp
       schema:
         openAPIV3Schema:
+          title: KvorumBackup, schema revision 1
           type: object
           description: One backup of a KvorumCluster. Deleting it deletes no data.
           required: [spec]

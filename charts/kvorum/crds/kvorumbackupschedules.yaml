@@ -1,9 +1,12 @@
-# What a KvorumBackupSchedule is. Helm installs this file once and never changes it again; the operator applies the same file at
-# its start.
+# The KvorumBackupSchedule CRD. Helm does not upgrade CRDs; the operator applies this file if the installed revision is lower.
+# After editing it, run `npm run generate` to update the revision and the digest.
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata:
   name: kvorumbackupschedules.kvorum.dev
+  annotations:
+    kvorum.dev/schema-revision: '1'
+    kvorum.dev/schema-digest: '13c7be36cdecfc3a'
   labels:
     app.kubernetes.io/name: kvorum
     app.kubernetes.io/component: definition
@@ -41,6 +44,7 @@ spec:
           jsonPath: .status.message
       schema:
         openAPIV3Schema:
+          title: KvorumBackupSchedule, schema revision 1
           type: object
           description: Makes KvorumBackups of a KvorumCluster, and deletes old ones.
           required: [spec]

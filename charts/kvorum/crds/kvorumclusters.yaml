@@ -1,9 +1,12 @@
-# What a KvorumCluster is. Helm installs this file once and never changes it again; the operator carries the same file in its
-# image and applies it at its start, so that the definition keeps up with the operator.
+# The KvorumCluster CRD. Helm does not upgrade CRDs; the operator applies this file if the installed revision is lower.
+# After editing it, run `npm run generate` to update the revision and the digest.
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata:
   name: kvorumclusters.kvorum.dev
+  annotations:
+    kvorum.dev/schema-revision: '1'
+    kvorum.dev/schema-digest: '563a572e78504ae0'
   labels:
     app.kubernetes.io/name: kvorum
     app.kubernetes.io/component: definition
@@ -59,6 +62,7 @@ spec:
           jsonPath: .metadata.creationTimestamp
       schema:
         openAPIV3Schema:
+          title: KvorumCluster, schema revision 1
           type: object
           description: A Kvorum cluster; a fault-tolerant key-value store whose workers, volumes and repairs the operator looks after.
           required: [spec]
@@ -530,6 +534,11 @@ spec:
                     message: Waiting for the operator
                     lastTransitionTime: '1970-01-01T00:00:00Z'
               properties:
+                schema:
+                  type: object
+                  description: Markers by which the operator detects that an older CRD has pruned this object.
+                  properties:
+                    revision1: { type: boolean }
                 observedGeneration:
                   type: integer
                   format: int64

@@ -1,8 +1,12 @@
-# What a KvorumRestore is. Helm installs this file once and never changes it again; the operator applies the same file at its start.
+# The KvorumRestore CRD. Helm does not upgrade CRDs; the operator applies this file if the installed revision is lower.
+# After editing it, run `npm run generate` to update the revision and the digest.
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata:
   name: kvorumrestores.kvorum.dev
+  annotations:
+    kvorum.dev/schema-revision: '1'
+    kvorum.dev/schema-digest: 'ba866b28a874b4cb'
   labels:
     app.kubernetes.io/name: kvorum
     app.kubernetes.io/component: definition
@@ -40,6 +44,7 @@ spec:
           jsonPath: .metadata.creationTimestamp
       schema:
         openAPIV3Schema:
+          title: KvorumRestore, schema revision 1
           type: object
           description: Brings keys of a backup back into a KvorumCluster that runs.
           required: [spec]

@@ -51,3 +51,8 @@ of this release does, once it runs.
 {{- define "kvorum.knowsThisRelease" -}}
 {{- or .Release.IsInstall (.Capabilities.APIVersions.Has "kvorum.dev/v1alpha1/KvorumAccess") -}}
 {{- end }}
+
+{{/* "true" unless crds.manage is false. The value is absent after an upgrade with --reuse-values from an older chart. */}}
+{{- define "kvorum.managesCrds" -}}
+{{- ne (get (.Values.crds | default dict) "manage" | toString) "false" -}}
+{{- end }}

@@ -114,6 +114,10 @@ spec:
               value: json
             - name: KVORUM_LOG_LEVEL
               value: {{ .Values.operator.logLevel }}
+            {{- if ne (include "kvorum.managesCrds" .) "true" }}
+            - name: KVORUM_CRD_FILE
+              value: none
+            {{- end }}
             {{- with .Values.operator.extraEnv }}
             {{- toYaml . | nindent 12 }}
             {{- end }}

@@ -51,7 +51,7 @@ rules:
   - apiGroups: ['']
     resources: [services]
     verbs: [get, create, patch]
-  # The ring record.
+  # The ring, the record of the spec, and the CA certificate.
   - apiGroups: ['']
     resources: [configmaps]
     verbs: [get, create, update]
@@ -124,7 +124,7 @@ rules:
   - apiGroups: ['']
     resources: [persistentvolumes]
     verbs: [get]
-  # Helm installs the definitions but never upgrades them.
+  # The operator detects outdated CRDs and, unless crds.manage is false, upgrades them. Helm never does.
   - apiGroups: [apiextensions.k8s.io]
     resources: [customresourcedefinitions]
     resourceNames:
@@ -133,7 +133,7 @@ rules:
       - kvorumbackups.kvorum.dev
       - kvorumbackupschedules.kvorum.dev
       - kvorumrestores.kvorum.dev
-    verbs: [get, create, patch]
+    verbs: [get, list, watch{{ if eq (include "kvorum.managesCrds" .) "true" }}, create, patch{{ end }}]
   # Public keys, by which workers check the tokens of ServiceAccounts.
   - nonResourceURLs: [/.well-known/openid-configuration, /openid/v1/jwks]
     verbs: [get]
