@@ -10,7 +10,7 @@ import { backupHealth } from './backup/backup-health.js';
 import { finalRestorePointMs, writeFinalRestorePoint } from './backup/final-restore-point.js';
 import { Controller, idleTicks } from './controller.js';
 import { ClusterEvents } from './events/cluster-events.js';
-import { readDefinition, readOtherDefinitions } from './kubernetes/custom-resource-definition.js';
+import { readDefinitions } from './kubernetes/custom-resource-definition.js';
 import { clusterIdOf } from './kubernetes/objects/cluster-spec.js';
 import { MeasuredTransport } from './kubernetes/api/measured-transport.js';
 import { KubernetesOperator } from './kubernetes/kubernetes-operator.js';
@@ -290,8 +290,8 @@ async function runOnKubernetes(values: OperatorValues, logger: Logger): Promise<
     log: logger,
     tell: (type, reason, text) => page.tell(type, reason, text),
     recall: (events) => page.recall(events),
-    definition: values.crdFile === 'none' ? null : readDefinition(values.crdFile),
-    otherDefinitions: values.crdFile === 'none' ? [] : readOtherDefinitions(values.crdFile),
+    definitions: readDefinitions(values.crdFile === 'none' ? undefined : values.crdFile),
+    managesDefinitions: values.crdFile !== 'none',
     readPublic,
   });
   const backup = () => backupHealth(measurements, timers.wall());

@@ -8,7 +8,7 @@ import { isGood, isGoodAuthority, issue, newAuthority } from '../../platform/tls
 import type { KeyedCertificate } from '../../platform/tls/own-authority.js';
 import type { Timers } from '../ports.js';
 import type { ConfigMap, Secret } from './api/api-objects.js';
-import { explain, isNotFound } from './api/api-transport.js';
+import { explain, isNotFound, isPermanentFailure } from './api/api-transport.js';
 import type { ApiReply, ApiTransport } from './api/api-transport.js';
 import { collectionPath, objectPath } from './api/resource-paths.js';
 import type { Resource } from './api/resource-paths.js';
@@ -26,10 +26,9 @@ export interface ClientCertificateOptions {
 }
 
 const lookAgainMs = 10_000;
-const passing = new Set([408, 409, 429]);
 const fields = { cert: 'tls.crt', key: 'tls.key', ca: 'ca.crt' } as const;
 
-/** There is no answer yet, or it was about something older. */
+/** A timeout or conflict, which has no message, or a server error. */
 class TryAgain extends Error {}
 /** A person has to do something: the message says what is wrong. */
 class Refused extends Error {}
@@ -61,9 +60,15 @@ export class ClientCertificate {
       this.tell(await (spec.issuer === null ? this.ownOne(cluster) : this.issued(cluster)));
       this.problem = '';
     } catch (error) {
-      if (error instanceof TryAgain) return this.lookedFor === asked || !isNeeded;
-      if (!(error instanceof Refused)) throw error;
-      const problem = isNeeded ? error.message : '';
+      if (error instanceof TryAgain) {
+        if (this.lookedFor === asked || !isNeeded) return true;
+        // A server error can last, and must neither go unreported nor delay failover.
+        this.problem = error.message;
+        return error.message !== '';
+      }
+      // Other errors come from input: a malformed Secret, or a name that a certificate cannot contain.
+      const reason = error instanceof Refused ? error.message : `Invalid certificate: ${String(error)}`;
+      const problem = isNeeded ? reason : '';
       if (problem !== this.problem && isNeeded)
         this.options.warn('clients have no certificate to see', { reason: problem });
       this.problem = problem;
@@ -193,6 +198,7 @@ function isCertificate(pem: string): boolean {
 
 function check(reply: ApiReply, what: string): unknown {
   if (reply.type === 'done') return reply.body;
-  const isFinal = reply.type === 'refused' && reply.status < 500 && !passing.has(reply.status);
-  throw isFinal ? new Refused(`${what}: ${explain(reply)}`) : new TryAgain();
+  const message = `${what}: ${explain(reply)}`;
+  if (isPermanentFailure(reply)) throw new Refused(message);
+  throw new TryAgain(reply.type === 'refused' && reply.status >= 500 ? message : '');
 }

@@ -17,7 +17,6 @@ import type { Observation, RestartMark } from './objects/observation.js';
 import type { RolloutStep } from './plans/plan-rollout.js';
 import type { ScalePlan } from './plans/plan-scale.js';
 import type { Growth } from './plans/plan-volumes.js';
-import type { KvorumClusterStatus } from './plans/plan-status.js';
 import { isDiskIn } from './plans/plan-lost-volumes.js';
 import type { LostVolume } from './plans/plan-lost-volumes.js';
 import type { Withdrawal } from './plans/plan-withdrawals.js';
@@ -154,12 +153,6 @@ export class ClusterActions {
   private async isNodeThere(node: string): Promise<string> {
     const reply = await this.send({ method: 'GET', path: nodePath(node) });
     return isNotFound(reply, node) ? '' : `it is not certain that ${node} is gone`;
-  }
-
-  async writeStatus(status: KvorumClusterStatus): Promise<Outcome> {
-    const { namespace, cluster } = this.options;
-    const path = `${objectPath('kvorumclusters', namespace, cluster)}/status`;
-    return outcomeOf(await this.send(patchRequest(path, { status })));
   }
 
   private async writeMark({ statefulSet }: Observation, mark: RestartMark | null): Promise<Outcome> {

@@ -7,11 +7,12 @@
  * workers' pods: whichever of them is lost, the other still says it. Defaults in the definition would not do,
  * since the API server fills them into objects that are there already.
  */
+import { isTerminating, nameOf } from './api/api-objects.js';
 import type { ApiObject, Pod, StatefulSet } from './api/api-objects.js';
 import { isNotFound } from './api/api-transport.js';
 import type { ApiTransport } from './api/api-transport.js';
 import { objectPath } from './api/resource-paths.js';
-import { closedAnnotation, namesOf } from './objects/object-names.js';
+import { closedAnnotation, namesOf, ordinalOf } from './objects/object-names.js';
 
 export class ClusterBeginning {
   private known: { uid: string; isClosed: boolean } | null = null;
@@ -34,10 +35,13 @@ export class ClusterBeginning {
     pods: readonly Pod[],
   ): Promise<boolean | null> {
     if (this.known?.uid === uid) return this.known.isClosed;
-    const { ring } = namesOf(this.cluster);
+    const names = namesOf(this.cluster);
+    const { ring } = names;
     const path = objectPath('configmaps', this.namespace, ring);
     const reply = await this.transport.request({ method: 'GET', path });
-    const isNew = isNotFound(reply, ring) && statefulSet === null && pods.length === 0;
+    // Neither an unrelated pod nor one of an uninstalled release may make a new cluster unauthenticated.
+    const hasWorkers = pods.some((pod) => !isTerminating(pod) && ordinalOf(names, nameOf(pod)) !== null);
+    const isNew = isNotFound(reply, ring) && statefulSet === null && !hasWorkers;
     if (reply.type !== 'done' && !isNotFound(reply, ring)) return null;
     const found = reply.type === 'done' ? [reply.body as ApiObject] : [];
     const isClosed = isNew || [...found, statefulSet?.spec?.template, ...pods].some(saysClosed);

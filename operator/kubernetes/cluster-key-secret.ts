@@ -6,7 +6,7 @@ import type { Admission } from '../../platform/stream/carrier.js';
 import { ClusterKeyError, ClusterKeys, newKeyLine } from '../../platform/stream/cluster-keys.js';
 import type { Timers } from '../ports.js';
 import type { Secret } from './api/api-objects.js';
-import { explain, isNotFound } from './api/api-transport.js';
+import { explain, isNotFound, isPermanentFailure } from './api/api-transport.js';
 import type { ApiReply, ApiTransport } from './api/api-transport.js';
 import { collectionPath, objectPath } from './api/resource-paths.js';
 import { ownerReference } from './objects/cluster-spec.js';
@@ -22,13 +22,12 @@ export interface ClusterKeySecretOptions {
 }
 
 const rereadMs = 10_000;
-const passing = new Set([408, 409, 429]);
 
 export class ClusterKeySecret {
   private readonly keys = new ClusterKeys();
   private text = '';
   private readAt = -Infinity;
-  private plainIsRefused = false;
+  private plainIsRefused = true;
   /** Why there is no key that can be used, in a sentence; '' if there is one. */
   problem = '';
   /** How the operator's own streams speak; its fields change. */
@@ -36,13 +35,18 @@ export class ClusterKeySecret {
 
   constructor(private readonly options: ClusterKeySecretOptions) {
     const { keys } = this;
-    const allowsPlain = () => !this.plainIsRefused || keys.all.length === 0;
+    const allowsPlain = () => !this.plainIsRefused;
     this.admission = {
       keys,
       get allowsPlain() {
         return allowsPlain();
       },
     };
+  }
+
+  /** Whether the operator can connect to workers: it has a key, or they do not require one. */
+  get canConnect(): boolean {
+    return this.keys.all.length > 0 || !this.plainIsRefused;
   }
 
   /** Once every worker has the key, an impostor without it gets no word from the operator either. */
@@ -59,9 +63,13 @@ export class ClusterKeySecret {
     let reply = await transport.request({ method: 'GET', path });
     if (isNotFound(reply, name)) reply = await this.create(cluster, name);
     if (reply.type === 'done') this.take(reply.body as Secret, name);
-    else if (reply.type === 'refused' && reply.status < 500 && !passing.has(reply.status)) {
-      this.tell(`Secret ${name}: ${explain(reply)}`);
-    } else return this.keys.all.length > 0;
+    else if (isPermanentFailure(reply)) this.tell(`Secret ${name}: ${explain(reply)}`);
+    else {
+      // A server error can last, for example while an admission webhook is down. Report it and retry.
+      if (this.keys.all.length === 0 && reply.type === 'refused' && reply.status >= 500)
+        this.tell(`Secret ${name}: ${explain(reply)}`);
+      return this.keys.all.length > 0 || this.problem !== '';
+    }
     this.readAt = timers.now();
     return true;
   }

@@ -3,8 +3,7 @@
  * a second; it ends at the first write that does not go through, and the next one begins from what is seen
  * then.
  */
-import { uidOf } from './api/api-objects.js';
-import type { ApiObject, StatefulSet } from './api/api-objects.js';
+import { isTerminating, uidOf } from './api/api-objects.js';
 import { backupHealth } from '../backup/backup-health.js';
 import type { Timers } from '../ports.js';
 import type { ApiTransport } from './api/api-transport.js';
@@ -12,24 +11,27 @@ import type { ClientCertificate } from './client-certificate.js';
 import { ClaimLabels } from './claim-labels.js';
 import { ClusterBeginning } from './cluster-beginning.js';
 import type { ClusterKeySecret } from './cluster-key-secret.js';
-import { ClusterActions } from './cluster-actions.js';
+import { ClusterActions, outcomeOf } from './cluster-actions.js';
 import type { Outcome } from './cluster-actions.js';
 import { parseKvorumCluster, withRing } from './objects/cluster-spec.js';
 import type { KvorumCluster } from './objects/cluster-spec.js';
+import type { ClusterSource, SourcedCluster } from './cluster-source.js';
 import type { ClusterWatches } from './cluster-watches.js';
 import type { ControllerHost } from './controller-host.js';
 import type { DesiredObject } from './objects/desired-objects.js';
+import { upgradeCommand } from './definition-guard.js';
+import { errorFields } from './error-fields.js';
 import type { EventRecorder } from './event-recorder.js';
 import { NamespaceHome } from './namespace-home.js';
 import { namesOf } from './objects/object-names.js';
-import { streamModeOf } from './objects/stream-mode.js';
 import type { OperatorMeasurements, ReconcileResult } from '../metrics/operator-measurements.js';
 import type { Observation } from './objects/observation.js';
 import { planCluster } from './plans/plan-cluster.js';
 import type { ClusterPlan } from './plans/plan-cluster.js';
-import type { RolloutStep } from './plans/plan-rollout.js';
 import { planStatus, sameStatus, withoutAccess } from './plans/plan-status.js';
+import { requiresKey } from './plans/plan-streams.js';
 import { growing, largerThanAsked } from './plans/plan-volumes.js';
+import { reportApplied, reportStep } from './reconcile-events.js';
 
 export interface ClusterReconcilerOptions {
   transport: ApiTransport;
@@ -40,6 +42,7 @@ export interface ClusterReconcilerOptions {
   plainGraceMs: number;
   clusterKey: ClusterKeySecret;
   certificate: ClientCertificate;
+  source: ClusterSource;
   watches: ClusterWatches;
   host: ControllerHost;
   events: EventRecorder;
@@ -80,6 +83,7 @@ export class ClusterReconciler {
   private readonly home: NamespaceHome;
   private readonly beginning: ClusterBeginning;
   private seen: KvorumCluster | null = null;
+  private wasSuspended = false;
 
   constructor(private readonly options: ClusterReconcilerOptions) {
     const { transport, namespace, cluster, host } = options;
@@ -101,6 +105,7 @@ export class ClusterReconciler {
     if (this.active) return;
     this.active = true;
     this.applied.clear();
+    this.options.source.reset();
     this.wake(0);
   }
 
@@ -141,32 +146,33 @@ export class ClusterReconciler {
     this.again = false;
     const { timers, measurements } = this.options;
     const startedAt = timers.now();
-    let result: ReconcileResult = 'failed';
-    try {
-      const fine = await this.reconcile();
-      result = fine ? 'done' : 'later';
-      if (fine) this.backoffMs = backoffMinMs;
-      else this.backoffMs = Math.min(2 * this.backoffMs, backoffMaxMs);
-      this.passing = false;
-      this.wake(fine ? this.pauseMs() : this.backoffMs);
-    } finally {
-      measurements.reconciled(result, timers.now() - startedAt);
-      this.passing = false;
-    }
+    const result = await this.reconcile().then(
+      // The alert on failed passes is the only lasting sign of a suspension, since no status is written.
+      (fine): ReconcileResult => (this.wasSuspended ? 'failed' : fine ? 'done' : 'later'),
+      (error: unknown): ReconcileResult => {
+        this.options.warn('reconciliation failed', { resources: 'kvorumclusters', ...errorFields(error) });
+        return 'failed';
+      },
+    );
+    measurements.reconciled(result, timers.now() - startedAt);
+    this.backoffMs = result === 'done' ? backoffMinMs : Math.min(2 * this.backoffMs, backoffMaxMs);
+    this.passing = false;
+    this.wake(result === 'done' || this.wasSuspended ? this.pauseMs() : this.backoffMs);
   }
 
   private pauseMs(): number {
     return this.again ? soonMs : idleMs;
   }
 
-  private observe(origin: Origin): Observation | null {
+  private observe(origin: Origin, sourced: SourcedCluster): Observation {
     const { watches, cluster: name, defaultImage, host, timers, clusterKey, plainGraceMs } = this.options;
-    if (!watches.synced) return null;
-    const object: ApiObject | undefined = watches.clusters.get(name);
-    if (object === undefined) return null;
+    const { object, lastEntry, isSuspended, retainedFields } = sourced;
     const controller = host.facts();
+    const cluster = parseKvorumCluster(object, defaultImage, { ...origin, lastEntry });
     return {
-      cluster: withRing(parseKvorumCluster(object, defaultImage, origin), controller?.ring ?? null),
+      cluster: withRing(cluster, controller?.ring ?? null),
+      isSuspended,
+      retainedFields,
       statefulSet: watches.statefulSets.get(namesOf(name).workers) ?? null,
       pods: watches.pods.all(),
       claims: watches.claims.all(),
@@ -183,34 +189,56 @@ export class ClusterReconciler {
 
   /** Answers whether everything went through. */
   private async reconcile(): Promise<boolean> {
+    await this.options.source.refresh();
     const origin = await this.readOrigin();
     if (origin === null) return false;
+    const { source, watches, host, events, clusterKey, certificate } = this.options;
+    const sourced = watches.synced ? source.current() : null;
     if (!this.isStillActive()) return true;
-    const observation = this.observe(origin);
-    const { host, events, clusterKey, certificate } = this.options;
-    if (observation === null || observation.cluster.deleted) {
-      // Nobody asks for it any more: what there is goes by its owner, and nothing may hold that up.
+    if (sourced === null || isTerminating(sourced.object)) {
+      // Garbage collection removes the objects of a deleted cluster, and nothing may delay it.
       await host.writeFinalRestorePoint();
       if (this.isStillActive()) host.stop();
+      this.wasSuspended = false;
       return true;
     }
-    const { cluster, statefulSet } = observation;
-    if (!(await clusterKey.read(cluster)) || !(await certificate.keep(cluster))) return false;
+    const observation = this.observe(origin, sourced);
+    const { cluster } = observation;
+    if (!(await clusterKey.read(cluster))) return false;
+    // Without a valid `issuerRef`, the operator would replace the certificate of cert-manager by its own.
+    const isTrusted = sourced.isComplete && !cluster.problems.some((text) => text.startsWith('clients'));
+    if (isTrusted && !(await certificate.keep(cluster))) return false;
     if (!this.isStillActive()) return true;
-    clusterKey.refusePlain(streamModeOf(statefulSet?.spec?.template?.spec) === 'secured');
+    clusterKey.refusePlain(requiresKey(observation));
     this.seen = cluster;
     events.regard(cluster);
+    this.reportSuspension();
     const plan = planCluster({
       ...observation,
       keyProblem: clusterKey.problem,
       certificateProblem: certificate.problem,
     });
-    if (cluster.problems.length === 0) host.ensure(cluster, plan.expected);
+    if (cluster.problems.length === 0 && clusterKey.canConnect) host.ensure(cluster, plan.expected);
     else host.tell(plan.expected);
     const fine = await this.act(plan, observation);
     if (!this.isStillActive()) return fine;
     await this.tellStatus(plan, origin);
     return fine;
+  }
+
+  private reportSuspension(): void {
+    const { source, events, warn } = this.options;
+    const reason = source.markerProblem;
+    if (reason !== '' && !this.wasSuspended) {
+      const text = 'Reconciliation and status updates are suspended; failover continues';
+      warn('reconciliation is suspended because the status cannot be written', { reason });
+      events.tell(
+        'Warning',
+        'Suspended',
+        `${text}. If the CRD is outdated, run: ${upgradeCommand} (${reason})`,
+      );
+    }
+    this.wasSuspended = reason !== '';
   }
 
   /** What was decided when the cluster began; null while it cannot be read. */
@@ -244,7 +272,7 @@ export class ClusterReconciler {
     for (const step of plan.rollout.steps) {
       if (!this.active) return false;
       const outcome = await this.actions.restartStep(step, observation);
-      if (outcome.type === 'done') this.tellStep(step);
+      if (outcome.type === 'done') reportStep(this.options.events, step);
       if (!this.isFine(outcome, step.type)) return false;
     }
     for (const lost of plan.lostVolumes) {
@@ -289,42 +317,9 @@ export class ClusterReconciler {
     const { outcome, applied } = await this.actions.applyStatefulSet(desired, observation, plan.scale);
     if (applied !== null) {
       this.remember(desired, applied.metadata?.generation ?? 0);
-      this.tellApplied(before, applied, plan);
+      reportApplied(this.options.events, before, applied, plan.scale.replicas);
     }
     return this.isFine(outcome, desired.name);
-  }
-
-  private tellApplied(before: StatefulSet | null, applied: StatefulSet, { scale }: ClusterPlan): void {
-    const { events } = this.options;
-    const from = before?.spec?.replicas ?? 0;
-    const to = scale.replicas;
-    if (before === null) events.tell('Normal', 'Created', `Starting ${to} workers`);
-    else if (to > from) events.tell('Normal', 'ScalingUp', `Adding ${to - from} workers to ${from}`);
-    else if (to < from)
-      events.tell('Normal', 'ScaledDown', `Removed ${from - to} drained workers of ${from}`);
-    else if (before.metadata?.generation !== applied.metadata?.generation) {
-      events.tell(
-        'Normal',
-        'SettingsChanged',
-        'The workers have new settings, which are rolled out one by one',
-      );
-    }
-  }
-
-  private tellStep(step: RolloutStep): void {
-    const { events } = this.options;
-    switch (step.type) {
-      case 'mark':
-        return events.tell(
-          'Normal',
-          'RestartPlanned',
-          `${step.id} hands over its primaries before its restart`,
-        );
-      case 'unmark':
-        return events.tell('Normal', 'WorkerRestarted', `${step.mark.pod} is back and level`);
-      case 'deletePod':
-        return events.tell('Normal', 'WorkerRestarting', `Restarting ${step.id}: ${step.reason}`);
-    }
   }
 
   private async grow(plan: ClusterPlan, observation: Observation): Promise<boolean> {
@@ -365,9 +360,12 @@ export class ClusterReconciler {
   }
 
   private async tellStatus(plan: ClusterPlan, origin: Origin): Promise<void> {
-    const observation = this.observe(origin);
-    if (observation === null || observation.cluster.deleted) return;
+    const { source } = this.options;
+    const sourced = source.current();
+    if (sourced === null || sourced.isSuspended || isTerminating(sourced.object)) return;
+    const observation = this.observe(origin, sourced);
     const refusals = [
+      ...(source.recordProblem === '' ? [] : [source.recordProblem]),
       ...[...this.refusedObjects].map(([what, reason]) => `${what}: ${reason}`),
       ...[...this.refusedGrowth].map(
         ([claim, { to, reason }]) => `volume ${claim} cannot grow to ${to}: ${reason}`,
@@ -377,7 +375,7 @@ export class ClusterReconciler {
     const { view, scale, rollout } = plan;
     const status = planStatus({ observation, view, scale, rollout, refusals });
     if (status === null || sameStatus(status, withoutAccess(observation.cluster.status))) return;
-    const outcome = await this.actions.writeStatus(status);
+    const outcome = outcomeOf(await source.writeStatus(sourced.object, status));
     if (outcome.type === 'refused') this.options.warn('the status is refused', { reason: outcome.reason });
     else if (outcome.type === 'done')
       this.options.info('status', { phase: status.phase, message: status.message });

@@ -1,60 +1,127 @@
 /**
- * Keeps the CustomResourceDefinitions up to date: Helm installs them once and never again. Without the right
- * to do so the operator goes on with those that are there.
+ * Reads, compares and applies the CustomResourceDefinitions (CRDs). All Kvorum installations in a Kubernetes
+ * cluster share them, so each CRD has a schema revision, and an operator applies only a higher revision.
  */
-import { existsSync, readFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import path from 'node:path';
+import { fileURLToPath } from 'node:url';
 import { parse } from 'yaml';
 import { explain } from './api/api-transport.js';
+import { nameOf } from './api/api-objects.js';
 import type { ApiObject } from './api/api-objects.js';
 import type { ApiReply, ApiTransport } from './api/api-transport.js';
-import { definitionName, definitionPathOf } from './api/resource-paths.js';
+import { definitionPathOf, kvorumGroup } from './api/resource-paths.js';
+import { fieldsOf, listOf } from './objects/untrusted-fields.js';
 
-/**
- * Helm's own name: Helm 4 installs no chart whose definition differs from one that somebody else has written.
- */
+export const customResources = [
+  'kvorumclusters',
+  'kvorumaccesses',
+  'kvorumbackups',
+  'kvorumbackupschedules',
+  'kvorumrestores',
+] as const;
+
+export type CustomResource = (typeof customResources)[number];
+export type Definitions = Readonly<Record<CustomResource, ApiObject>>;
+
+export const revisionAnnotation = 'kvorum.dev/schema-revision';
+
+/** Helm 4 rejects a chart whose CRD differs from one that another field manager wrote. */
 const definitionManager = 'helm';
-/** Under which the first release wrote it. */
+/** The field manager of release 0.1.0. */
 const formerManager = 'kvorum-definition';
 
-/** Throws if there is no such file, or if it holds something else. */
-export function readDefinition(file: string): object {
-  const definition = parse(readFileSync(file, 'utf8')) as { metadata?: { name?: unknown } } | null;
-  if (definition?.metadata?.name !== definitionName)
-    throw new Error(`${file} does not define ${definitionName}`);
-  return definition;
+const bundledFile = fileURLToPath(
+  new URL('../../../charts/kvorum/crds/kvorumclusters.yaml', import.meta.url),
+);
+
+/**
+ * Reads the CRD of KvorumCluster from `file`, and the other CRDs from the same directory.
+ *
+ * @param file - Defaults to the file that is shipped with this operator.
+ * @throws If a file is missing, defines another resource or has no schema revision.
+ */
+export function readDefinitions(file = bundledFile): Definitions {
+  const entries = customResources.map((resource) => {
+    const source = resource === 'kvorumclusters' ? file : path.join(path.dirname(file), `${resource}.yaml`);
+    const definition: ApiObject = fieldsOf(parse(readFileSync(source, 'utf8')));
+    const name = `${resource}.${kvorumGroup}`;
+    if (nameOf(definition) !== name) throw new Error(`${source} does not define ${name}`);
+    if (revisionOf(definition) === 0) throw new Error(`${source} has no schema revision`);
+    return [resource, definition];
+  });
+  return Object.fromEntries(entries) as Definitions;
 }
 
-const otherFiles = ['kvorumaccesses', 'kvorumbackups', 'kvorumbackupschedules', 'kvorumrestores'];
-
-/** Of all other kinds: they lie beside it. An image that was made by hand may lack them. */
-export function readOtherDefinitions(file: string): object[] {
-  const files = otherFiles.map((name) => path.join(path.dirname(file), `${name}.yaml`));
-  return files.filter((name) => existsSync(name)).map((name) => parse(readFileSync(name, 'utf8')) as object);
+/**
+ * Returns the schema revision of a CRD, or 0 if it has none.
+ *
+ * The title of the schema must confirm the annotation. Server-side apply under another field manager replaces
+ * the schema but keeps the annotation, so the annotation alone can describe a schema that is gone.
+ */
+export function revisionOf(definition: ApiObject): number {
+  const { title } = schemaOf(definition);
+  const titled = typeof title === 'string' ? /revision (\d+)$/.exec(title)?.[1] : undefined;
+  const revisions = [definition.metadata?.annotations?.[revisionAnnotation], titled];
+  return Math.min(...revisions.map((text) => (typeof text === 'string' ? Number.parseInt(text) || 0 : 0)));
 }
 
-/** Answers why it was not applied, or null. */
-export async function applyDefinition(transport: ApiTransport, definition: object): Promise<string | null> {
-  const { name = definitionName } = (definition as ApiObject).metadata ?? {};
-  const reply = await applyAs(transport, definitionManager, definition);
+/** Returns whether the API server removes a spec field of `required` while `installed` is in effect. */
+export function prunesSpec(installed: ApiObject, required: ApiObject): boolean {
+  const specOf = (definition: ApiObject) => fieldsOf(schemaOf(definition).properties).spec;
+  return lacksField(specOf(installed), specOf(required));
+}
+
+function lacksField(installed: unknown, required: unknown): boolean {
+  if (required === undefined) return false;
+  if (installed === undefined) return true;
+  const [actual, expected] = [fieldsOf(installed), fieldsOf(required)];
+  return (
+    lacksField(actual.items, expected.items) ||
+    Object.entries(fieldsOf(expected.properties)).some(([name, schema]) =>
+      lacksField(fieldsOf(actual.properties)[name], schema),
+    )
+  );
+}
+
+function schemaOf(definition: ApiObject): Record<string, unknown> {
+  const versions = listOf(fieldsOf(fieldsOf(definition).spec).versions).map(fieldsOf);
+  return fieldsOf(fieldsOf(versions.find(({ storage }) => storage === true)?.schema).openAPIV3Schema);
+}
+
+/**
+ * Applies a CRD.
+ *
+ * @param resourceVersion - The version of the installed CRD that the caller compared. The request fails if
+ * the CRD has changed since. Omit it to create the CRD.
+ * @returns The reason for a failure, or null.
+ */
+export async function applyDefinition(
+  transport: ApiTransport,
+  definition: ApiObject,
+  resourceVersion?: string,
+): Promise<string | null> {
+  const reply = await applyAs(transport, definitionManager, {
+    ...definition,
+    metadata: { ...definition.metadata, ...(resourceVersion === undefined ? {} : { resourceVersion }) },
+  });
   if (reply.type !== 'done') return explain(reply);
-  const { apiVersion, kind, metadata } = reply.body as ApiObject;
+  const { metadata } = reply.body as ApiObject;
   const isShared = metadata?.managedFields?.some(({ manager }) => manager === formerManager) === true;
   if (!isShared) return null;
-  // Who applies nothing any more gives up what it had applied.
-  const given = await applyAs(transport, formerManager, {
-    apiVersion,
-    kind,
-    metadata: { name },
+  // Applying an empty object releases the fields that the former manager owns.
+  const released = await applyAs(transport, formerManager, {
+    apiVersion: 'apiextensions.k8s.io/v1',
+    kind: 'CustomResourceDefinition',
+    metadata: { name: nameOf(definition) },
   });
-  return given.type === 'done' ? null : explain(given);
+  return released.type === 'done' ? null : explain(released);
 }
 
-function applyAs(transport: ApiTransport, fieldManager: string, body: object): Promise<ApiReply> {
-  const { name = definitionName } = (body as ApiObject).metadata ?? {};
+function applyAs(transport: ApiTransport, fieldManager: string, body: ApiObject): Promise<ApiReply> {
   return transport.request({
     method: 'PATCH',
-    path: definitionPathOf(name),
+    path: definitionPathOf(nameOf(body)),
     query: { fieldManager, force: 'true' },
     body,
     contentType: 'application/apply-patch+yaml',

@@ -17,15 +17,19 @@ import type { PastEvent } from '../events/event-log.js';
 import type { Timers, WatchProcess } from '../ports.js';
 import { ClusterAccess } from './access/cluster-access.js';
 import type { ApiTransport } from './api/api-transport.js';
+import type { Resource } from './api/resource-paths.js';
 import { BackupKeeper } from './backups/backup-keeper.js';
 import { TestRestores } from './backups/test-restores.js';
 import { ClientCertificate } from './client-certificate.js';
 import { ClusterKeySecret } from './cluster-key-secret.js';
 import { ClusterReconciler } from './cluster-reconciler.js';
+import { ClusterSource } from './cluster-source.js';
 import { ClusterWatches } from './cluster-watches.js';
 import { ControllerHost } from './controller-host.js';
 import type { ControllerHostOptions } from './controller-host.js';
-import { applyDefinition } from './custom-resource-definition.js';
+import { customResources, revisionOf } from './custom-resource-definition.js';
+import type { Definitions } from './custom-resource-definition.js';
+import { DefinitionGuard } from './definition-guard.js';
 import { EventRecorder } from './event-recorder.js';
 import type { Admission } from '../../platform/stream/carrier.js';
 import { LeaseElection } from './election/lease-election.js';
@@ -63,10 +67,10 @@ export interface KubernetesOperatorOptions {
   tell: TellEvent;
   /** Told of what other operators have told, once this one is active. */
   recall?: (events: readonly PastEvent[]) => void;
-  /** Null where none is to be applied. */
-  definition: object | null;
-  /** Those of all other kinds. */
-  otherDefinitions?: readonly object[];
+  /** The CRDs that this operator was built for. */
+  definitions: Definitions;
+  /** Whether to apply `definitions` where the installed CRDs are missing or outdated. */
+  managesDefinitions: boolean;
   /** The JSON at an address outside the cluster, where issuers of tokens keep their keys. */
   readPublic: (url: string) => Promise<unknown>;
 }
@@ -76,6 +80,8 @@ const finishMs = 3_000;
 
 export class KubernetesOperator {
   private readonly watches: ClusterWatches;
+  private readonly guards: ReadonlyMap<Resource, DefinitionGuard>;
+  private readonly source: ClusterSource;
   private readonly host: ControllerHost;
   private readonly events: EventRecorder;
   private readonly clusterKey: ClusterKeySecret;
@@ -118,43 +124,42 @@ export class KubernetesOperator {
       timers,
       namespace,
       cluster,
-      changed: () => {
-        this.reconciler.changed();
-        this.access.changed();
-      },
       warn,
+      changed: () => this.changed(),
     });
-    const { watches, host, events } = this;
+    this.guards = this.createGuards();
+    this.source = this.createSource();
+    const { source, watches, host, events } = this;
     const { defaultImage, plainGraceMs } = options;
-    const parts = { watches, host, events, warn, info, measurements };
+    const parts = { source, watches, host, events, warn, info, measurements };
     this.reconciler = new ClusterReconciler({
-      transport,
-      timers,
-      namespace,
-      cluster,
-      defaultImage,
-      plainGraceMs,
-      clusterKey,
+      ...{ transport, timers, namespace, cluster, defaultImage, plainGraceMs, clusterKey },
       certificate: new ClientCertificate({ transport, timers, info, warn }),
       ...parts,
     });
     const { readPublic, watchProcess, port, leaseRetryMs: retryMs } = options;
     const place = { transport, timers, namespace };
     const begunClosed = (uid: string) => this.reconciler.begunClosed(uid);
+    const schemaVersion = (resource: Resource, listedAt: number) =>
+      this.guards.get(resource)?.schemaVersion(listedAt) ?? null;
     this.access = new ClusterAccess({
-      ...{ ...place, cluster, watches, host, begunClosed },
+      ...{ ...place, cluster, source, watches, host, begunClosed },
+      schemaVersion: (listedAt) => schemaVersion('kvorumaccesses', listedAt),
       ...{ readPublic, info, warn },
     });
     const tell: TellEvent = (type, reason, text) => events.tell(type, reason, text);
-    const kept = { transport, timers, namespace, cluster, warn, tell };
+    const kept = { transport, timers, namespace, cluster, warn, tell, schemaVersion };
     const measured = measurements.backups;
     this.backups = new BackupKeeper({
       ...{ ...kept, backups: () => host.backups(), measured },
       tests: new TestRestores({ ...kept, measured, cluster: () => this.cluster() }),
       target: () => this.backupSource()?.target ?? null,
     });
-    const source = () => this.backupSource();
-    this.restores = new RestoreKeeper({ ...kept, restores: () => host.keyRestores(), source });
+    this.restores = new RestoreKeeper({
+      ...kept,
+      restores: () => host.keyRestores(),
+      source: () => this.backupSource(),
+    });
     this.holder = new LeaseHolder({ ...place, watchProcess, port, retryMs });
     this.election = this.createElection();
   }
@@ -162,7 +167,7 @@ export class KubernetesOperator {
   start(): void {
     this.watches.start();
     this.election.start();
-    void this.keepDefinition();
+    for (const guard of this.guards.values()) guard.start();
   }
 
   /** Ends what partitions wait for, then gives the Lease back; the rest is the next one's. */
@@ -175,6 +180,7 @@ export class KubernetesOperator {
       this.reconciler.stop();
       this.access.stop();
       this.watches.stop();
+      for (const guard of this.guards.values()) guard.stop();
       await this.election.stop();
     }
   }
@@ -279,16 +285,44 @@ export class KubernetesOperator {
   }
 
   private cluster(): KvorumCluster | null {
-    const object = this.watches.clusters.get(this.options.cluster);
-    return object === undefined ? null : parseKvorumCluster(object, this.options.defaultImage);
+    const sourced = this.source.current();
+    return sourced === null ? null : parseKvorumCluster(sourced.object, this.options.defaultImage);
   }
 
-  private async keepDefinition(): Promise<void> {
-    const { transport, definition, otherDefinitions = [], log } = this.options;
-    if (definition === null) return;
-    for (const each of [definition, ...otherDefinitions]) {
-      const problem = await applyDefinition(transport, each);
-      if (problem !== null) log.warn('a CustomResourceDefinition stays as it is', { reason: problem });
-    }
+  private changed(): void {
+    this.reconciler.changed();
+    this.access.changed();
+  }
+
+  private createSource(): ClusterSource {
+    const { transport, timers, namespace, cluster, definitions } = this.options;
+    return new ClusterSource({
+      ...{ transport, timers, namespace, cluster },
+      revision: revisionOf(definitions.kvorumclusters),
+      watch: this.watches.clusters,
+      refreshed: () => this.access.changed(),
+    });
+  }
+
+  private createGuards(): Map<Resource, DefinitionGuard> {
+    const { transport, timers, definitions, managesDefinitions: isManaged, log } = this.options;
+    const shared = {
+      ...{ transport, timers, isManaged },
+      checked: () => {
+        this.source.invalidate();
+        this.changed();
+      },
+      outdated: (message: string) => {
+        log.warn('outdated CRD', { reason: message });
+        this.events.tell('Warning', 'OutdatedCRD', message);
+      },
+      warn: (message: string, fields: Record<string, string>) => log.warn(message, fields),
+    };
+    return new Map(
+      customResources.map((name) => [
+        name,
+        new DefinitionGuard({ ...shared, definition: definitions[name] }),
+      ]),
+    );
   }
 }

@@ -9,11 +9,14 @@ import type { ApiTransport } from './api/api-transport.js';
 import { ListWatch } from './api/list-watch.js';
 import { collectionPath } from './api/resource-paths.js';
 import type { Resource } from './api/resource-paths.js';
+import { errorFields } from './error-fields.js';
 
 export interface ObjectRoundsOptions {
   transport: ApiTransport;
   timers: Timers;
   namespace: string;
+  /** Returns the `schemaVersion` of the resource's `DefinitionGuard`. Rounds pause while it is null. */
+  schemaVersion?: (resource: Resource, listedAt: number) => number | null;
   warn: (message: string, fields: Record<string, string>) => void;
 }
 
@@ -66,12 +69,17 @@ export class ObjectRounds<Kind extends Resource> {
   }
 
   private async round(): Promise<void> {
-    const isReady = [...this.watches.values()].every((watch) => watch.synced);
+    const { schemaVersion = () => 0, warn } = this.options;
+    const isReady = [...this.watches]
+      .map(([kind, watch]) => watch.isListedUnder((listedAt) => schemaVersion(kind, listedAt)))
+      .every(Boolean);
     // One from before a stop may still be under way.
     if (!isReady || this.isLooking) return;
     this.isLooking = true;
     try {
       await this.look();
+    } catch (error) {
+      warn('reconciliation failed', { resources: [...this.watches.keys()].join(), ...errorFields(error) });
     } finally {
       this.isLooking = false;
     }

@@ -16,11 +16,12 @@ export function patchStatus(
   resource: Resource,
   name: string,
   body: StatusPatch,
+  query: Record<string, string> = {},
 ): Promise<ApiReply> {
   return transport.request({
     method: 'PATCH',
     path: `${objectPath(resource, namespace, name)}/status`,
-    query: { fieldManager },
+    query: { fieldManager, ...query },
     body,
     contentType: 'application/merge-patch+json',
   });

@@ -32,7 +32,7 @@
  *   cert-manager.io           certificates                        get create patch, if an issuer is named
  * and, in the whole cluster, what it can do without (it says so once in its log and goes on):
  *   ''                        nodes                               get list watch
- *   apiextensions.k8s.io      customresourcedefinitions           get create patch of its two
+ *   apiextensions.k8s.io      customresourcedefinitions           get list watch create patch of its five
  *   /openid/v1/jwks, /.well-known/openid-configuration            get, which each ServiceAccount usually may
  *
  * A worker's container, as the operator makes it (ports: clients 8080 named http, peers 7400 named peer,
@@ -86,7 +86,7 @@ export const kubernetesSettings = {
   }),
   crdFile: text({
     description:
-      "the CustomResourceDefinition that is applied at the start, with the one beside it; 'none' applies none",
+      "the KvorumCluster CRD, applied with the CRDs in its directory if they are outdated; 'none' never writes CRDs",
     placeholder: 'FILE',
     default: 'charts/kvorum/crds/kvorumclusters.yaml',
     group,

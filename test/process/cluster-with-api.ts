@@ -6,6 +6,7 @@ import { defaultLimits } from '../../core/limits.js';
 import { formatRunId, ownAbilities } from '../../core/protocol/run-id.js';
 import { ClusterAccess } from '../../operator/kubernetes/access/cluster-access.js';
 import { ClientTransport } from '../../operator/kubernetes/api/client-transport.js';
+import { ClusterSource } from '../../operator/kubernetes/cluster-source.js';
 import { ClusterWatches } from '../../operator/kubernetes/cluster-watches.js';
 import { ControllerHost } from '../../operator/kubernetes/controller-host.js';
 import { clusterIdOf, parseKvorumCluster } from '../../operator/kubernetes/objects/cluster-spec.js';
@@ -105,12 +106,17 @@ export class ClusterWithApi {
     });
     const warn = () => undefined;
     const place = { transport, timers, namespace, cluster: name, warn };
-    const watches = new ClusterWatches({ ...place, changed: () => this.operator?.access.changed() });
+    const watches = new ClusterWatches({ ...place, changed: () => void refresh() });
+    const source = new ClusterSource({ ...place, revision: 1, watch: watches.clusters, refreshed: warn });
+    // The reconciler does this in a complete operator.
+    let refreshed = Promise.resolve();
+    const refresh = () =>
+      (refreshed = refreshed.then(() => source.refresh()).then(() => this.operator?.access.changed()));
     const readPublic = () => Promise.reject(new Error('there is nothing outside'));
     const access = new ClusterAccess({
       ...place,
-      watches,
-      host,
+      ...{ source, watches, host },
+      schemaVersion: () => 0,
       readPublic,
       info: warn,
       begunClosed: () => false,

@@ -1,9 +1,12 @@
 /** What a KvorumAccess, and its cluster, say of how far their rules have come. */
+import { epochsMax } from '../../../core/ring/epoch-values.js';
+import { issuersIn } from '../../../platform/access/access-rules.js';
 import type { AuthMode } from '../../../platform/access/auth-mode.js';
 import type { TokenIssuer } from '../../../platform/access/signed-tokens.js';
 import type { ApiObject, Condition } from '../api/api-objects.js';
 import { nameOf, uidOf } from '../api/api-objects.js';
 import type { HeldAccess } from '../controller-host.js';
+import { checkedStatus, fieldsOf, isFields, listOf } from '../objects/untrusted-fields.js';
 
 export interface AccessStatus {
   observedGeneration: number;
@@ -23,9 +26,23 @@ export interface ClusterAccessStatus {
   issuers?: readonly TokenIssuer[];
 }
 
+/** Returns the well-formed fields of `status.access`, or null if there is none. */
 export function accessStatusOf(status: unknown): Partial<ClusterAccessStatus> | null {
-  const { access } = (status ?? {}) as { access?: Partial<ClusterAccessStatus> };
-  return access ?? null;
+  const { access } = fieldsOf(status);
+  if (!isFields(access)) return null;
+  const strings = ['mode', 'hash', 'enforcedBy', 'message'];
+  const { version, issuers, ...others } = checkedStatus(access, { strings, counts: ['version'] });
+  return {
+    ...others,
+    // Workers would reject all versions that follow one out of range.
+    ...(typeof version === 'number' && version < epochsMax ? { version } : {}),
+    issuers: issuersIn(listOf(issuers).filter(isIssuer)),
+  };
+}
+
+function isIssuer(value: unknown): boolean {
+  const { issuer, audiences } = fieldsOf(value);
+  return typeof issuer === 'string' && listOf(audiences).every((audience) => typeof audience === 'string');
 }
 
 /** How many of them have a document of this version or a newer one. */
@@ -64,7 +81,7 @@ export interface AccessFacts {
 export function accessStatus(object: ApiObject, facts: AccessFacts): AccessStatus {
   const observedGeneration = object.metadata?.generation ?? 0;
   const { status, reason, message } = readinessOf(nameOf(object), facts);
-  const { conditions = [] } = (object as { status?: Partial<AccessStatus> }).status ?? {};
+  const { conditions = [] } = checkedStatus(fieldsOf(object).status) as Partial<AccessStatus>;
   const before = conditions.find(({ type }) => type === 'Ready');
   const now = new Date(facts.wallMs).toISOString().replace(/\.\d+Z$/, 'Z');
   const lastTransitionTime = before?.status === status ? before.lastTransitionTime : now;

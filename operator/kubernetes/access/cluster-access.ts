@@ -7,26 +7,30 @@
  * The version is written by compare-and-swap before anybody is told: two operators never call different
  * documents the same. It is above all that workers have, so that a cluster that was made anew over old
  * volumes is heard.
+ *
+ * While an outdated CRD prevents status writes, the version is chosen without compare-and-swap, so that
+ * revocations still take effect. If two operators then choose the same version, the active one increases it.
  */
 import { createHash } from 'node:crypto';
 import type { AccessCopy } from '../../../core/protocol/access-copy.js';
 import { isPossibleEpoch } from '../../../core/ring/epoch-values.js';
 import type { AuthMode } from '../../../platform/access/auth-mode.js';
-import { issuersIn } from '../../../platform/access/access-rules.js';
 import type { TokenIssuer } from '../../../platform/access/signed-tokens.js';
 import type { Timers } from '../../ports.js';
 import type { ApiObject } from '../api/api-objects.js';
 import { isTerminating, nameOf, uidOf } from '../api/api-objects.js';
 import { explain } from '../api/api-transport.js';
-import type { ApiTransport } from '../api/api-transport.js';
+import type { ApiReply, ApiTransport } from '../api/api-transport.js';
 import type { Resource } from '../api/resource-paths.js';
+import type { ClusterSource, SourcedCluster } from '../cluster-source.js';
 import type { ClusterWatches } from '../cluster-watches.js';
 import type { ControllerHost } from '../controller-host.js';
+import { errorFields } from '../error-fields.js';
 import { entryOf, parseKvorumCluster } from '../objects/cluster-spec.js';
 import { patchStatus } from '../patch-status.js';
-import type { StatusPatch } from '../patch-status.js';
 import { sameStatus } from '../plans/plan-status.js';
 import { accessStatus, accessStatusOf, enforcedBy, ObjectVersions } from './access-status.js';
+import type { ClusterAccessStatus } from './access-status.js';
 import { claimsIn, compileAccess, isOf, readAccess } from './compile-access.js';
 import type { ReadAccess } from './compile-access.js';
 import { IssuerKeys } from './issuer-keys.js';
@@ -37,7 +41,10 @@ export interface ClusterAccessOptions extends Pick<IssuerKeysOptions, 'readPubli
   timers: Timers;
   namespace: string;
   cluster: string;
-  watches: Pick<ClusterWatches, 'clusters' | 'accesses'>;
+  source: Pick<ClusterSource, 'current' | 'writeStatus'>;
+  watches: Pick<ClusterWatches, 'accesses'>;
+  /** Returns the `schemaVersion` of the KvorumAccess CRD's `DefinitionGuard`. */
+  schemaVersion: (listedAt: number) => number | null;
   host: Pick<ControllerHost, 'publishAccess' | 'heldAccess'>;
   /** By its UID, whether the cluster began closed; null while that is not known. */
   begunClosed: (uid: string) => boolean | null;
@@ -97,6 +104,10 @@ export class ClusterAccess {
     let isDone = false;
     try {
       isDone = await this.bringOut();
+    } catch (error) {
+      this.options.warn('reconciliation failed', { resources: 'kvorumaccesses', ...errorFields(error) });
+      // Retry at the idle interval.
+      isDone = true;
     } finally {
       this.isPassing = false;
       this.wake(this.hasChanged() ? soonMs : isDone ? idleMs : againMs);
@@ -109,25 +120,32 @@ export class ClusterAccess {
 
   /** Answers whether everything went through. */
   private async bringOut(): Promise<boolean> {
-    const { watches, cluster: name, host } = this.options;
-    const cluster = watches.clusters.get(name);
-    if (cluster === undefined || isTerminating(cluster)) return true;
-    const begunClosed = this.options.begunClosed(uidOf(cluster));
+    const { source, watches, cluster: name, host, schemaVersion } = this.options;
+    const cluster = source.current();
+    if (cluster === null || isTerminating(cluster.object)) return true;
+    const begunClosed = this.options.begunClosed(uidOf(cluster.object));
     if (begunClosed === null) return false;
-    const parsed = parseKvorumCluster(cluster, null, { begunClosed });
+    const parsed = parseKvorumCluster(cluster.object, null, { begunClosed, lastEntry: cluster.lastEntry });
+    // The missing modes may have been pruned, and the defaults of this cluster could weaken them.
+    if (!cluster.isComplete && !begunClosed && parsed.spec.auth === null && parsed.spec.tls === null)
+      return true;
     const entry = { ...entryOf(parsed), audit: parsed.spec.audit ?? undefined };
     const { auth: mode } = entry;
-    const objects = watches.accesses.all().filter((object) => isOf(name, object));
+    const isListed = watches.accesses.isListedUnder(schemaVersion);
+    const objects = isListed ? watches.accesses.all().filter((object) => isOf(name, object)) : [];
     const read = readAccess(objects);
     let body = compileAccess({ ...entry, auth: 'open' }, read, []);
     let problem = '';
     let known: TokenIssuer[] = [];
     if (mode !== 'open') {
-      const before = issuersIn(accessStatusOf((cluster as { status?: unknown }).status)?.issuers);
-      const { issuers, problems, isKnown } = this.keys.look(claimsIn(read.grants), before);
+      const before = statusOf(cluster);
+      const { issuers, problems, isKnown } = this.keys.look(claimsIn(read.grants), before.issuers ?? []);
       known = issuers;
-      // Half of the rules would lock out who has a right.
-      if (!watches.accesses.synced || !isKnown) return this.tellWaiting(cluster);
+      // An incomplete policy locks out authorized clients, so workers keep theirs. The exception is a switch
+      // to `enforce`: it must not depend on a list request that keeps failing.
+      const mustClose = mode === 'enforce' && before.mode !== undefined && before.mode !== mode;
+      if (!isKnown || (!isListed && !(mustClose && watches.accesses.problem !== '')))
+        return this.tellWaiting(cluster);
       body = compileAccess(entry, read, issuers);
       problem = [...problems]
         .map(([issuer, reason]) => `${issuer || 'ServiceAccounts'}: ${reason}`)
@@ -136,7 +154,7 @@ export class ClusterAccess {
     const document = await this.numbered(cluster, mode, Buffer.from(body), known);
     if (document === null || !this.isStillActive()) return false;
     host.publishAccess(document);
-    const isTold = await this.tellCluster(cluster, mode, document, problem);
+    const isTold = await this.tellCluster(cluster, mode, document, problem, known);
     return (await this.tellObjects(objects, mode, read, document.version)) && isTold;
   }
 
@@ -146,7 +164,7 @@ export class ClusterAccess {
 
   /** Null if the version could not be written: the view is old, or there is no answer. */
   private async numbered(
-    cluster: ApiObject,
+    cluster: SourcedCluster,
     mode: AuthMode,
     body: Uint8Array,
     issuers: readonly TokenIssuer[],
@@ -161,48 +179,44 @@ export class ClusterAccess {
     if (newest.hash === hash && highest <= newest.version && isOurs)
       return { version: newest.version, hash, body };
     const version = Math.max(newest.version, highest) + 1;
-    const { resourceVersion = '' } = cluster.metadata ?? {};
     const known = issuers.length === 0 ? {} : { issuers };
-    const status = { access: { mode, version, hash, enforcedBy: '', message: '', ...known } };
-    const isWritten = await this.patch('kvorumclusters', nameOf(cluster), {
-      status,
-      metadata: { resourceVersion },
-    });
-    if (!isWritten) return null;
-    this.written = { uid: uidOf(cluster), version, hash };
+    const access = { mode, version, hash, enforcedBy: '', message: '', ...known };
+    if (!(await this.writeAccess(cluster, access))) return null;
+    this.written = { uid: uidOf(cluster.object), version, hash };
     this.options.info('who may do what has changed', { version: String(version), mode });
     return { version, hash, body };
   }
 
-  private newest(cluster: ApiObject): Version {
-    const uid = uidOf(cluster);
-    const { version = 0, hash = '' } = accessStatusOf((cluster as { status?: unknown }).status) ?? {};
+  private newest(cluster: SourcedCluster): Version {
+    const uid = uidOf(cluster.object);
+    const { version = 0, hash = '' } = statusOf(cluster);
     return this.written.uid === uid && this.written.version >= version
       ? this.written
       : { uid, version, hash };
   }
 
   /** Workers go by what they have; new ones let nobody in until there is something. */
-  private async tellWaiting(cluster: ApiObject): Promise<boolean> {
+  private async tellWaiting(cluster: SourcedCluster): Promise<boolean> {
     const { problem } = this.options.watches.accesses;
     const message = `KvorumAccess objects cannot be listed: ${problem}`;
-    const before = accessStatusOf((cluster as { status?: unknown }).status);
-    if (problem === '' || before?.message === message) return true;
-    return this.patch('kvorumclusters', nameOf(cluster), { status: { access: { message } } });
+    if (problem === '' || statusOf(cluster).message === message) return true;
+    return this.writeAccess(cluster, { message });
   }
 
   private async tellCluster(
-    cluster: ApiObject,
+    cluster: SourcedCluster,
     mode: AuthMode,
     { version, hash }: AccessCopy,
     message: string,
+    issuers: readonly TokenIssuer[],
   ): Promise<boolean> {
     const { text } = enforcedBy(this.options.host.heldAccess(), version);
     const access = { mode, version, hash, enforcedBy: text, message };
-    const { issuers: _issuers, ...before } = accessStatusOf((cluster as { status?: unknown }).status) ?? {};
+    const { issuers: _issuers, ...before } = statusOf(cluster);
     // Where everybody may do everything nobody asks how far that has come.
     if (mode === 'open' || sameStatus(access, before)) return true;
-    return this.patch('kvorumclusters', nameOf(cluster), { status: { access } });
+    // The issuers are missing if the version was chosen while status writes were suspended.
+    return this.writeAccess(cluster, before.hash === hash ? access : { ...access, issuers });
   }
 
   private async tellObjects(
@@ -220,16 +234,27 @@ export class ClusterAccess {
       const status = accessStatus(object, { mode, fault, enforced, wallMs: timers.wall() });
       if (sameStatus(status, (object as { status?: unknown }).status)) continue;
       if (!this.isStillActive()) return false;
-      isDone = (await this.patch('kvorumaccesses', nameOf(object), { status })) && isDone;
+      const reply = await patchStatus(this.options, 'kvorumaccesses', nameOf(object), { status });
+      isDone = this.isWritten(reply, 'kvorumaccesses', nameOf(object)) && isDone;
     }
     return isDone;
   }
 
-  private async patch(resource: Resource, name: string, body: StatusPatch): Promise<boolean> {
-    const reply = await patchStatus(this.options, resource, name, body);
+  /** Patches `status.access`. Succeeds without writing while status writes are suspended. */
+  private async writeAccess({ object, isSuspended }: SourcedCluster, access: object): Promise<boolean> {
+    if (isSuspended) return true;
+    const reply = await this.options.source.writeStatus(object, { access });
+    return this.isWritten(reply, 'kvorumclusters', nameOf(object));
+  }
+
+  private isWritten(reply: ApiReply, resource: Resource, name: string): boolean {
     const isOld = reply.type === 'refused' && (reply.status === 409 || reply.status === 404);
     if (reply.type !== 'done' && !isOld)
       this.options.warn('a status is not written', { resource, name, reason: explain(reply) });
     return reply.type === 'done';
   }
+}
+
+function statusOf({ object }: SourcedCluster): Partial<ClusterAccessStatus> {
+  return accessStatusOf((object as { status?: unknown }).status) ?? {};
 }

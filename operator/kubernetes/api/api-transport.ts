@@ -58,6 +58,11 @@ export function explain(reply: ApiReply): string {
   return `${reply.status} ${message === '' ? reason : message}`.trim();
 }
 
+/** Returns whether the API server rejected the request and would reject a retry, too. */
+export function isPermanentFailure(reply: ApiReply): boolean {
+  return reply.type === 'refused' && reply.status < 500 && ![408, 409, 429].includes(reply.status);
+}
+
 export interface StatusDetails {
   reason: string;
   message: string;

@@ -42,6 +42,10 @@ export class ListWatch<T extends ApiObject> {
   /** Why the objects cannot be listed; '' if they can. */
   problem = '';
   private listedAt = 0;
+  /** Counts list requests, so that the response to a superseded one is ignored. */
+  private lists = 0;
+  private isListing = false;
+  private readonly schema = { requested: 0, listed: 0 };
   private endWatch: (() => void) | null = null;
   private cancelTimer: (() => void) | null = null;
 
@@ -66,6 +70,34 @@ export class ListWatch<T extends ApiObject> {
     void this.list();
   }
 
+  /** Replaces the cache by a new list, unless one is being requested. The cache stays readable meanwhile. */
+  relist(): void {
+    if (!this.isListing) this.restart();
+  }
+
+  /**
+   * Returns whether the cache was listed under the given version of its CRD, and lists again if it was not.
+   * A change of the CRD changes which fields the API server returns, without any watch event.
+   *
+   * @param versionAfter - Returns the version of the CRD as read after the given time, or null if it is
+   * unknown or unusable.
+   */
+  isListedUnder(versionAfter: (listedAt: number) => number | null): boolean {
+    const schemaVersion = this.listed ? versionAfter(this.listedAt) : null;
+    if (schemaVersion === null) return false;
+    if (schemaVersion !== this.schema.requested) {
+      this.schema.requested = schemaVersion;
+      this.restart();
+    }
+    return this.schema.listed === schemaVersion;
+  }
+
+  private restart(): void {
+    if (this.stopped) return;
+    this.stop();
+    this.start();
+  }
+
   stop(): void {
     this.stopped = true;
     this.endWatch?.();
@@ -76,8 +108,11 @@ export class ListWatch<T extends ApiObject> {
 
   private async list(): Promise<void> {
     const { path, query = {}, transport, timers } = this.options;
+    this.lists += 1;
+    this.isListing = true;
+    const [number, { requested }] = [this.lists, this.schema];
     const reply = await transport.request({ method: 'GET', path, query });
-    if (this.stopped) return;
+    if (this.stopped || number !== this.lists) return;
     if (reply.type !== 'done') {
       if (this.problem === '') this.options.failed(explain(reply));
       this.problem = explain(reply);
@@ -89,6 +124,8 @@ export class ListWatch<T extends ApiObject> {
     this.objects = new Map(itemsOf(list).map((item) => [nameOf(item), item as T]));
     this.version = list.metadata?.resourceVersion ?? '';
     this.listed = true;
+    this.isListing = false;
+    this.schema.listed = requested;
     this.listedAt = timers.now();
     this.watch();
     this.options.changed();

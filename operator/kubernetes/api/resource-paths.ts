@@ -47,8 +47,10 @@ export function volumePath(name: string): string {
   return `/api/v1/persistentvolumes/${encodeURIComponent(name)}`;
 }
 
+export const definitionsPath = '/apis/apiextensions.k8s.io/v1/customresourcedefinitions';
+
 export function definitionPathOf(name: string): string {
-  return `/apis/apiextensions.k8s.io/v1/customresourcedefinitions/${encodeURIComponent(name)}`;
+  return `${definitionsPath}/${encodeURIComponent(name)}`;
 }
 
 export const definitionPath = definitionPathOf(definitionName);

@@ -4,6 +4,8 @@ import type { Keep } from '../../../core/backup/retention.js';
 import { parseDurationMs, SettingError } from '../../../platform/configuration/setting.js';
 import type { ApiObject, Condition } from '../api/api-objects.js';
 import { nameOf, uidOf } from '../api/api-objects.js';
+import { checkedStatus, fieldsOf } from '../objects/untrusted-fields.js';
+import type { Fields } from '../objects/untrusted-fields.js';
 import { isBroughtBack } from '../objects/velero.js';
 
 /** Waiting for another one, or under way, or over for good. */
@@ -66,10 +68,6 @@ export interface KvorumBackupSchedule {
 export const scheduleLabel = 'kvorum.dev/schedule';
 export const usualDeadline = '6h';
 
-type Fields = Record<string, unknown>;
-
-const fieldsOf = (value: unknown): Fields =>
-  typeof value === 'object' && value !== null && !Array.isArray(value) ? (value as Fields) : {};
 const textOf = (value: unknown, otherwise: string) =>
   typeof value === 'string' && value !== '' ? value : otherwise;
 
@@ -84,7 +82,7 @@ export function parseBackup(object: ApiObject): KvorumBackup {
     keepUntilMs: Number.isNaN(keepUntilMs) ? 0 : keepUntilMs,
     schedule: object.metadata?.labels?.[scheduleLabel] ?? '',
     isBroughtBack: isBroughtBack(object),
-    status: fieldsOf(status),
+    status: checkedStatus(status, { strings: ['phase', 'message', 'id', 'size'] }),
   };
 }
 
@@ -101,7 +99,9 @@ export function parseSchedule(object: ApiObject): KvorumBackupSchedule {
     keep: keepOf(fieldsOf(keep)),
     testEveryMs: daysOrHours(fieldsOf(testRestore).every),
     testIdentity: textOf(fieldsOf(fieldsOf(testRestore).identity).secretName, ''),
-    status: fieldsOf(status),
+    status: checkedStatus(status, {
+      strings: ['lastTime', 'nextTime', 'message', 'testedTime', 'testTriedTime'],
+    }),
   };
 }
 

@@ -9,6 +9,7 @@ import { clusterIdOf, quantityOf } from '../objects/cluster-spec.js';
 import type { KvorumCluster } from '../objects/cluster-spec.js';
 import { containerSecurity, podSecurity } from '../objects/desired-pod.js';
 import { labelsOf, namesOf } from '../objects/object-names.js';
+import { fieldsOf } from '../objects/untrusted-fields.js';
 import { notForVelero } from '../objects/velero.js';
 import { keyVolumes, streamVariables } from '../objects/stream-mode.js';
 
@@ -128,9 +129,15 @@ export function reportIn(pods: readonly Pod[]): TestReport | null {
   for (const { status } of newest) {
     const message = status?.containerStatuses?.[0]?.state?.terminated?.message;
     try {
-      const told = JSON.parse(message ?? '') as Partial<TestReport> | null;
-      const { backup = '', keys = 0, seconds = 0, reason } = told ?? {};
-      if (typeof reason === 'string') return { backup, keys, seconds, reason };
+      const { backup, keys, seconds, reason } = fieldsOf(JSON.parse(message ?? ''));
+      if (typeof reason !== 'string') continue;
+      const count = (value: unknown) => (typeof value === 'number' ? value : 0);
+      return {
+        backup: typeof backup === 'string' ? backup : '',
+        keys: count(keys),
+        seconds: count(seconds),
+        reason,
+      };
     } catch {
       // It was killed before it could say anything.
     }

@@ -5,6 +5,8 @@ import type { TargetSpec } from '../../../core/backup/target-spec.js';
 import { identityVariable } from '../../../platform/configuration/backup-identity-setting.js';
 import type { Json } from '../api/api-objects.js';
 import { namesOf, volumePort } from './object-names.js';
+import { isFields } from './untrusted-fields.js';
+import type { Fields } from './untrusted-fields.js';
 
 const volume = 'backup-credentials';
 const folder = '/etc/kvorum/backup';
@@ -16,8 +18,6 @@ export interface BackupParts {
   mounts: Json<V1VolumeMount>[];
   variables: Record<string, string>;
 }
-
-type Fields = Record<string, unknown>;
 
 /** '' where `target`, of a backup or a restore, names none. */
 export function claimNameOf(target: unknown): string {
@@ -34,7 +34,10 @@ export function claimPlace(target: unknown, host: string): TargetSpec {
 
 /** Of `spec.backup` of this cluster; null if it names no place. */
 export function parseBackupTarget({ target, encryption }: Fields, cluster: string): TargetSpec | null {
-  const { recipients } = (encryption ?? {}) as Fields;
+  const settings = encryption ?? {};
+  // Malformed encryption settings must not result in plaintext backups.
+  if (!isFields(settings)) return null;
+  const { recipients } = settings;
   const isClaim = claimNameOf(target) !== '';
   const place = isClaim
     ? claimPlace(target, namesOf(cluster).backups)

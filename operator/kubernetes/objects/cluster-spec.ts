@@ -22,8 +22,12 @@ import type { ApiObject, Json, OwnerReference } from '../api/api-objects.js';
 import { nameOf, uidOf } from '../api/api-objects.js';
 import { kvorumGroup, kvorumVersion } from '../api/resource-paths.js';
 import { parseBackupTarget } from './backup-volume.js';
+import { workersMax } from './object-names.js';
 import { parseRestoreSource } from './restore-source.js';
 import type { RestoreSource } from './restore-source.js';
+import { invalidFields, logDurationPattern } from './spec-problems.js';
+import { checkedStatus, fieldsOf, isFields, limitDepth, listOf, stringsOf } from './untrusted-fields.js';
+import type { Fields } from './untrusted-fields.js';
 
 export interface PodSettings {
   annotations: Record<string, string>;
@@ -95,6 +99,8 @@ export interface KvorumCluster {
   home: string;
   /** Where its spec says nothing of clients they need a token and TLS, see `cluster-beginning.ts`. */
   begunClosed: boolean;
+  /** The most recent modes that the spec specified, including those that it no longer has. */
+  lastEntry: ExplicitEntry;
   generation: number;
   /** It is being deleted: nothing is to be done for it any more. */
   deleted: boolean;
@@ -106,34 +112,30 @@ export interface KvorumCluster {
 export function parseKvorumCluster(
   object: ApiObject,
   defaultImage: string | null,
-  { home = '', begunClosed = false } = {},
+  { home = '', begunClosed = false, lastEntry = explicitEntryOf(undefined) } = {},
 ): KvorumCluster {
-  const { spec, status } = object as { spec?: unknown; status?: unknown };
-  const parsed = parseSpec(fieldsOf(spec), defaultImage, nameOf(object));
+  const { spec: given, status } = object as { spec?: unknown; status?: unknown };
+  const spec = fieldsOf(limitDepth(given));
+  const parsed = parseSpec(spec, defaultImage, nameOf(object));
   return {
     namespace: object.metadata?.namespace ?? '',
     name: nameOf(object),
     uid: uidOf(object),
     home,
     begunClosed,
+    lastEntry,
     generation: object.metadata?.generation ?? 0,
     deleted: object.metadata?.deletionTimestamp !== undefined,
-    spec: parsed,
-    problems: problemsOf(parsed),
-    status,
+    // Plans are also made for a rejected spec, and allocate per worker.
+    spec: { ...parsed, workers: Math.min(Math.max(Math.trunc(parsed.workers), 1), workersMax) },
+    problems: [...invalidFields(spec), ...problemsOf(parsed)],
+    status: checkedStatus(status),
   };
 }
 
-type Fields = Record<string, unknown>;
-
-function fieldsOf(value: unknown): Fields {
-  return typeof value === 'object' && value !== null && !Array.isArray(value) ? (value as Fields) : {};
-}
-
-/** The schema lets no other texts through. */
 function timeOf(value: unknown, otherwiseMs: number): number {
   const text = typeof value === 'string' ? value : '';
-  return /^\d+[smhd]$/.test(text) ? parseDurationMs(text) : otherwiseMs;
+  return logDurationPattern.test(text) ? parseDurationMs(text) : otherwiseMs;
 }
 
 function parseSpec(spec: Fields, defaultImage: string | null, name: string): ClusterSpec {
@@ -163,15 +165,14 @@ function parseSpec(spec: Fields, defaultImage: string | null, name: string): Clu
     paused: spec.paused === true,
     acceptLoss: textOf(spec.acceptLoss, ''),
     plainStreams: spec.plainStreams === true,
-    allowedHosts: listOf(spec.allowedHosts).map(String),
-    allowedOrigins: listOf(spec.allowedOrigins).map(String),
-    auth: authModes.find((mode) => mode === clients.auth) ?? null,
+    allowedHosts: stringsOf(spec.allowedHosts),
+    allowedOrigins: stringsOf(spec.allowedOrigins),
+    ...explicitEntryOf(spec.clients),
     // `off` would be false in YAML.
-    audit: auditLevels.find((level) => level === (clients.audit === 'none' ? 'off' : clients.audit)) ?? null,
-    tls: tlsModes.find((mode) => mode === clients.tls) ?? null,
+    audit: modeOf(clients.audit === 'none' ? 'off' : clients.audit, auditLevels, 'all'),
     issuer: issuerOf(fieldsOf(clients.issuerRef)),
-    certificateNames: listOf(clients.names).map(String),
-    localDoor: clients.localDoor !== false,
+    certificateNames: stringsOf(clients.names),
+    localDoor: (clients.localDoor ?? true) === true,
     backup: {
       target: parseBackupTarget(backup, name),
       secret: textOf(fieldsOf(backup.credentials).secretName, ''),
@@ -210,10 +211,6 @@ function quantityText(value: unknown, otherwise: string): string {
   return typeof value === 'number' ? String(value) : textOf(value, otherwise);
 }
 
-function listOf(value: unknown): unknown[] {
-  return Array.isArray(value) ? value : [];
-}
-
 function textsOf(value: unknown): Record<string, string> {
   const entries = Object.entries(fieldsOf(value)).filter(([, text]) => typeof text === 'string');
   return Object.fromEntries(entries) as Record<string, string>;
@@ -225,11 +222,32 @@ export interface ClientEntry {
   tls: TlsMode;
 }
 
-/** As a person says it, or else as it was decided when the cluster began. */
-export function entryOf({ spec, begunClosed }: KvorumCluster): ClientEntry {
+/** The modes that a spec specifies. A mode is null if its field is missing. */
+export interface ExplicitEntry {
+  auth: AuthMode | null;
+  tls: TlsMode | null;
+}
+
+/** Parses the modes in `spec.clients`. An invalid value selects the strictest mode. */
+export function explicitEntryOf(clients: unknown): ExplicitEntry {
+  const given = clients ?? {};
+  if (!isFields(given)) return { auth: 'enforce', tls: 'required' };
+  return { auth: modeOf(given.auth, authModes, 'enforce'), tls: modeOf(given.tls, tlsModes, 'required') };
+}
+
+function modeOf<Mode>(value: unknown, modes: readonly Mode[], strictest: Mode): Mode | null {
+  if (value === undefined || value === null) return null;
+  return modes.find((mode) => mode === value) ?? strictest;
+}
+
+/**
+ * Returns the modes in effect. Only an explicit value weakens them: for a missing field, the stricter of the
+ * cluster's default and the last explicit value applies.
+ */
+export function entryOf({ spec, begunClosed, lastEntry }: KvorumCluster): ClientEntry {
   return {
-    auth: spec.auth ?? (begunClosed ? 'enforce' : 'open'),
-    tls: spec.tls ?? (begunClosed ? 'required' : 'none'),
+    auth: spec.auth ?? (begunClosed ? 'enforce' : (lastEntry.auth ?? 'open')),
+    tls: spec.tls ?? (begunClosed ? 'required' : (lastEntry.tls ?? 'none')),
   };
 }
 
@@ -239,14 +257,17 @@ export function limitsOfCluster(spec: ClusterSpec, base: Limits): Limits {
   return { ...base, heartbeatMs, suspicionMs, replacementDelayMs, copiesMax, copyBytesPerSecondMax };
 }
 
+const partitionsMax = 4_096;
+
 function problemsOf(spec: ClusterSpec): string[] {
   const problems = limitProblems(limitsOfCluster(spec, defaultLimits));
   const { workers, replicationFactor, partitions, image } = spec;
   if (!Number.isSafeInteger(workers) || workers < (replicationFactor ?? 1)) {
     problems.push(`workers (${workers}) must be at least replicationFactor (${replicationFactor ?? 1})`);
   }
-  if (!Number.isInteger(Math.log2(partitions)))
-    problems.push(`partitions (${partitions}) must be a power of two`);
+  if (workers > workersMax) problems.push(`workers (${workers}) must be at most ${workersMax}`);
+  if (!Number.isInteger(Math.log2(partitions)) || partitions < 1 || partitions > partitionsMax)
+    problems.push(`partitions (${partitions}) must be a power of two, at most ${partitionsMax}`);
   if (image === '') problems.push('image must be given: the operator was told of none');
   if (quantityOf(spec.storage.size) === null)
     problems.push(`storage.size ('${spec.storage.size}') is no size`);

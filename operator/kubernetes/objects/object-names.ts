@@ -10,6 +10,8 @@ export interface ObjectNames {
   /** The clients' Service. */
   service: string;
   ring: string;
+  /** The ConfigMap with the last complete spec; see `spec-record.ts`. */
+  specRecord: string;
   lease: string;
   /** Of the Secret. */
   clusterKey: string;
@@ -29,6 +31,8 @@ export interface ObjectNames {
 
 /** On the ring's ConfigMap and the workers' pods, see `cluster-beginning.ts`. */
 export const closedAnnotation = 'kvorum.dev/begun-closed';
+/** The maximum of `spec.workers`. It also bounds counts that are read from other objects. */
+export const workersMax = 1_000;
 export const dataVolume = 'data';
 /** In the Secret with the cluster key. */
 export const keysField = 'keys';
@@ -45,6 +49,7 @@ export function namesOf(cluster: string): ObjectNames {
     workers: `${cluster}-worker`,
     service: cluster,
     ring: `${cluster}-ring`,
+    specRecord: `${cluster}-spec`,
     lease: `${cluster}-operator`,
     clusterKey: `${cluster}-cluster-key`,
     tls: `${cluster}-tls`,
@@ -64,7 +69,7 @@ export function workerName(names: ObjectNames, ordinal: number): string {
 export function ordinalOf(names: ObjectNames, pod: string): number | null {
   if (!pod.startsWith(`${names.workers}-`)) return null;
   const text = pod.slice(names.workers.length + 1);
-  return /^(0|[1-9]\d{0,5})$/.test(text) ? Number(text) : null;
+  return /^(0|[1-9]\d*)$/.test(text) && Number(text) < workersMax ? Number(text) : null;
 }
 
 export function claimName(names: ObjectNames, ordinal: number): string {

@@ -11,7 +11,7 @@ import type { RingRecord, WorkerId } from '../../../core/ring/ring-record.js';
 import { isPodReady, isTerminating, readinessOf, nameOf, uidOf } from '../api/api-objects.js';
 import type { Pod, StatefulSet, VolumeClaim } from '../api/api-objects.js';
 import type { KvorumCluster } from './cluster-spec.js';
-import { namesOf, ordinalOf, workerName } from './object-names.js';
+import { namesOf, ordinalOf, workerName, workersMax } from './object-names.js';
 import type { ObjectNames } from './object-names.js';
 
 export interface ControllerFacts {
@@ -28,6 +28,10 @@ export interface ControllerFacts {
 
 export interface Observation {
   cluster: KvorumCluster;
+  /** An outdated CRD is installed, so the spec is not reconciled. */
+  isSuspended: boolean;
+  /** Paths of spec fields that an outdated CRD removed, and whose previous values stay in effect. */
+  retainedFields: readonly string[];
   statefulSet: StatefulSet | null;
   pods: readonly Pod[];
   claims: readonly VolumeClaim[];
@@ -97,7 +101,7 @@ export interface ClusterView {
 export function viewOf(observation: Observation): ClusterView {
   const { cluster, statefulSet, pods, controller } = observation;
   const names = namesOf(cluster.name);
-  const currentReplicas = statefulSet?.spec?.replicas ?? 0;
+  const currentReplicas = Math.min(statefulSet?.spec?.replicas ?? 0, workersMax);
   const holders = holdersOf(names, controller?.ring ?? null);
   const status = statefulSet?.status;
   const generation = statefulSet?.metadata?.generation ?? 0;

@@ -7,6 +7,7 @@ import type { TargetSpec } from '../../../core/backup/target-spec.js';
 import type { PodSpec } from '../api/api-objects.js';
 import { claimNameOf, claimPlace } from './backup-volume.js';
 import { namesOf } from './object-names.js';
+import { fieldsOf } from './untrusted-fields.js';
 
 export interface RestoreSource {
   /** A `WantedRestore` as JSON. */
@@ -17,12 +18,6 @@ export interface RestoreSource {
   secretName: string;
   /** With the private key of backups that are encrypted; '' for others. */
   identitySecret: string;
-}
-
-type Fields = Record<string, unknown>;
-
-function fieldsOf(value: unknown): Fields {
-  return typeof value === 'object' && value !== null && !Array.isArray(value) ? (value as Fields) : {};
 }
 
 function textOf(value: unknown): string {

@@ -1,4 +1,5 @@
 /** What somebody could do who reaches the clients' port, and how a person changes that. */
+import { accessStatusOf } from '../access/access-status.js';
 import { entryOf } from '../objects/cluster-spec.js';
 import type { Observation } from '../objects/observation.js';
 
@@ -16,6 +17,11 @@ export function clientRisk({
       reason: 'ClientsOpen',
       message: `Whoever reaches the store may read and write all keys: spec.clients.auth is ${auth}. ${howTo}`,
     };
+  }
+  const published = accessStatusOf(cluster.status)?.mode ?? auth;
+  if (published !== auth) {
+    const message = `Workers still use auth mode ${published}: the access policy has not been published yet`;
+    return { reason: 'PolicyPending', message };
   }
   if (tls === 'required') return null;
   const message = `Tokens and values can cross the network in plain: spec.clients.tls is ${tls}. ${howTo}`;

@@ -47,7 +47,9 @@ export function planCluster(observation: Observation): ClusterPlan {
   const scale = planScale(observation, view);
   const { cluster, controller } = observation;
   const { paused } = cluster.spec;
-  const frozen = paused || cluster.deleted || cluster.problems.length > 0;
+  // Without a usable cluster key, a new or restarted worker would fail or accept unauthenticated peers.
+  const isBlocked = observation.isSuspended || observation.keyProblem !== '';
+  const frozen = paused || cluster.deleted || cluster.problems.length > 0 || isBlocked;
   const rollout = planRollout(observation, view, scale.leaving);
   // Until it has heard from everyone, the controller's silence about a worker says nothing.
   if (frozen || controller?.settled !== true) rollout.steps = [];

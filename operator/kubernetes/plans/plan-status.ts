@@ -11,6 +11,7 @@ import { statusText } from './status-text.js';
 import type { StatusText, StatusFacts } from './status-text.js';
 import { toldCounts } from '../objects/observation.js';
 import { selectorText, workerSelector } from '../objects/object-names.js';
+import { fieldsOf, limitDepth } from '../objects/untrusted-fields.js';
 
 /** The fields that the definition has: another one would be dropped by the API server, and written again. */
 type ToldCounts = Omit<PartitionCounts, 'settling' | 'fewCopies'>;
@@ -35,7 +36,8 @@ export function planStatus(facts: StatusFacts): KvorumClusterStatus | null {
   const { observation, view, scale } = facts;
   const { cluster, controller } = observation;
   const before = cluster.status as Partial<KvorumClusterStatus> | undefined;
-  const unsure = controller?.settled !== true && cluster.problems.length === 0;
+  const unsure =
+    controller?.settled !== true && cluster.problems.length === 0 && observation.keyProblem === '';
   if (unsure && before?.phase !== undefined) return null;
   const text = statusText(facts);
   const readyWorkers = view.workers.filter(
@@ -80,14 +82,14 @@ export function sameStatus(status: object, before: unknown): boolean {
   return canonical(status) === canonical(before);
 }
 
-/** Who may do what is told apart from all else. */
+/** Returns the part of a status that {@link planStatus} produces. The other fields are written separately. */
 export function withoutAccess(status: unknown): unknown {
-  const { access: _access, ...others } = (status ?? {}) as { access?: unknown };
+  const { access: _access, schema: _schema, ...others } = fieldsOf(status);
   return others;
 }
 
 function canonical(value: unknown): string {
-  return JSON.stringify(value, (_key, inner: unknown) => {
+  return JSON.stringify(limitDepth(value), (_key, inner: unknown) => {
     if (typeof inner !== 'object' || inner === null || Array.isArray(inner)) return inner;
     return Object.fromEntries(Object.entries(inner).sort(([a], [b]) => (a < b ? -1 : 1)));
   });

@@ -12,15 +12,19 @@ import { streamModeOf } from '../objects/stream-mode.js';
 import type { StreamMode } from '../objects/stream-mode.js';
 
 export function planStreams(observation: Observation, view: ClusterView): StreamMode {
-  const { cluster, statefulSet, pods, keyProblem } = observation;
+  const { cluster, statefulSet } = observation;
   const now = statefulSet === null ? null : streamModeOf(statefulSet.spec?.template?.spec);
-  // Without a key in sight nothing is changed: pods that exist may have it all the same.
-  if (keyProblem !== '') return now ?? 'plain';
   if (cluster.spec.plainStreams) return 'either';
   // Workers can outlive their StatefulSet, and may be from before there were keys.
-  if (now === null) return pods.length === 0 ? 'secured' : 'either';
+  if (now === null) return requiresKey(observation) ? 'secured' : 'either';
   if (now !== 'either') return now === 'plain' ? 'either' : now;
   return haveAllHadTheKey(observation, view) ? 'secured' : 'either';
+}
+
+/** Returns whether workers reject peers without the cluster key. The operator must then do so, too. */
+export function requiresKey({ cluster, statefulSet, pods }: Observation): boolean {
+  if (statefulSet !== null) return streamModeOf(statefulSet.spec?.template?.spec) === 'secured';
+  return !cluster.spec.plainStreams && pods.every(({ spec }) => streamModeOf(spec) === 'secured');
 }
 
 function haveAllHadTheKey({ wallMs, plainGraceMs }: Observation, view: ClusterView): boolean {

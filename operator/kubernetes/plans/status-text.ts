@@ -100,6 +100,8 @@ function phaseTextOf(facts: StatusFacts): PhaseText {
   const [problem] = cluster.problems;
   if (problem !== undefined)
     return { phase: 'Refused', reason: 'Refused', message: problem, progresses: false };
+  if (observation.keyProblem !== '' && (observation.statefulSet === null || controller === null))
+    return { phase: 'Blocked', reason: 'NoClusterKey', message: noKeyText(observation), progresses: false };
   if (controller === null) return going('Starting', 'Starting', 'the controller to start');
   if (controller.stopped !== '') {
     return { phase: 'Stopped', reason: 'Stopped', message: controller.stopped, progresses: false };
@@ -143,6 +145,10 @@ function phaseTextOf(facts: StatusFacts): PhaseText {
     message: `All ${counts.total} partitions are served${copies}`,
     progresses: false,
   };
+}
+
+function noKeyText({ keyProblem }: Observation): string {
+  return `No workers are started or restarted until the cluster key is available: ${keyProblem}`;
 }
 
 /** What was asked for is there, and the loss of a worker may cost data, or writes, all the same. */
@@ -287,7 +293,11 @@ function security(observation: Observation): StatusCondition {
 }
 
 /** Nothing depends on it, so it makes nothing degraded. */
-function backups({ backup: { state, text } }: Observation): StatusCondition {
+function backups({ cluster, backup: { state, text } }: Observation): StatusCondition {
+  if (cluster.spec.backup.target === null) {
+    const message = 'No backups are made: spec.backup.target is not set';
+    return { type: 'BackupHealthy', status: 'False', reason: 'NoBackup', message };
+  }
   const reasons = { good: 'Good', late: 'Late', failed: 'Failed', none: 'NoBackup', unknown: 'NotKnownYet' };
   const status = state === 'good' ? 'True' : state === 'unknown' ? 'Unknown' : 'False';
   return { type: 'BackupHealthy', status, reason: reasons[state], message: text };
@@ -299,6 +309,7 @@ function troubleOf(facts: StatusFacts): { reason: string; message: string } | nu
   const { cluster, controller } = observation;
   const [problem] = cluster.problems;
   if (problem !== undefined) return { reason: 'SpecRefused', message: problem };
+  if (observation.keyProblem !== '') return { reason: 'NoClusterKey', message: noKeyText(observation) };
   if (controller !== null && controller.stopped !== '')
     return { reason: 'Stopped', message: controller.stopped };
   const failure = restoreFailure(observation);
@@ -322,6 +333,11 @@ function troubleOf(facts: StatusFacts): { reason: string; message: string } | nu
   if (rejected !== undefined) {
     const what = rejected.kind === 'certificate' ? 'the TLS certificate' : 'all or part of the access policy';
     return { reason: 'ConfigurationRejected', message: `${rejected.worker} rejects ${what}; see its log` };
+  }
+  if (observation.retainedFields.length > 0) {
+    const fields = observation.retainedFields.map((path) => `spec.${path}`).join(', ');
+    const remedy = 'Their previous values stay in effect. Apply the manifest or run helm upgrade again';
+    return { reason: 'FieldsPruned', message: `An outdated CRD removed these fields: ${fields}. ${remedy}` };
   }
   if (refusals[0] !== undefined) return { reason: 'Refused', message: refusals.join('; ') };
   if (counts !== undefined && counts.fewCopies > 0 && controller?.ring) {

@@ -79,8 +79,9 @@ export class RestoreKeeper {
 
   private async begin(restore: KvorumRestore, running: KeyRestores): Promise<void> {
     const source = this.options.source();
-    if (source === null || restore.isBroughtBack) {
-      const why = restore.isBroughtBack ? broughtBackText : noTarget;
+    if (source === null || restore.isBroughtBack || restore.problem !== '') {
+      const invalid = `${restore.problem}. Nothing was restored.`;
+      const why = restore.isBroughtBack ? broughtBackText : source === null ? noTarget : invalid;
       const refused = refusedStatus(restore, why, this.options.timers.wall());
       if (await this.write(restore, refused)) this.written.add(restore.uid);
       return;

@@ -6,6 +6,8 @@ import { nothingDone } from '../../backup/key-restores.js';
 import type { KeyRestoreProgress } from '../../backup/key-restores.js';
 import type { ApiObject, Condition } from '../api/api-objects.js';
 import { nameOf, uidOf } from '../api/api-objects.js';
+import { checkedStatus, fieldsOf } from '../objects/untrusted-fields.js';
+import type { Fields } from '../objects/untrusted-fields.js';
 import { isBroughtBack } from '../objects/velero.js';
 
 export type RestorePhase = 'Pending' | 'Running' | 'Done' | 'Failed';
@@ -37,13 +39,11 @@ export interface KvorumRestore {
   isDryRun: boolean;
   /** By Velero: it was carried out before. */
   isBroughtBack: boolean;
+  /** Why the spec is invalid; '' if it is valid. */
+  problem: string;
   status: Partial<RestoreStatus>;
 }
 
-type Fields = Record<string, unknown>;
-
-const fieldsOf = (value: unknown): Fields =>
-  typeof value === 'object' && value !== null && !Array.isArray(value) ? (value as Fields) : {};
 const textOf = (value: unknown) => (typeof value === 'string' ? value : '');
 
 export function parseRestore(object: ApiObject): KvorumRestore {
@@ -59,8 +59,22 @@ export function parseRestore(object: ApiObject): KvorumRestore {
     existing: existing === 'replace' ? 'replace' : 'keep',
     isDryRun: dryRun === true,
     isBroughtBack: isBroughtBack(object),
-    status: fieldsOf(status),
+    problem: problemOf(fieldsOf(spec)),
+    status: checkedStatus(status, {
+      strings: ['phase', 'message', 'backup', 'instant', 'progress', 'startedAt'],
+      counts: Object.keys(noKeys),
+    }),
   };
+}
+
+/** The default of each of these fields restores more, or other, data than the user asked for. */
+function problemOf({ store = '', backup = '', prefix = '', at, dryRun = false }: Fields): string {
+  const [invalid] =
+    Object.entries({ store, backup, prefix }).find(([, text]) => typeof text !== 'string') ?? [];
+  if (invalid !== undefined) return `spec.${invalid} must be a string`;
+  if (at !== undefined && Number.isNaN(Date.parse(textOf(at))))
+    return 'spec.at must be a time such as 2026-12-18T14:03:00Z';
+  return typeof dryRun === 'boolean' ? '' : 'spec.dryRun must be true or false';
 }
 
 export function isOver({ status }: KvorumRestore): boolean {

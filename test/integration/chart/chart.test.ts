@@ -335,6 +335,14 @@ describeWith('helm')('the rendered chart', () => {
     }
   });
 
+  it('neither lets nor asks the operator to write CRDs if crds.manage is false', () => {
+    const rendered = template('--set', 'crds.manage=false');
+    const rules = rendered.flatMap((object) => object.rules ?? []);
+    const rule = rules.find(({ resources }) => resources?.includes('customresourcedefinitions'));
+    expect(rule?.verbs).toEqual(['get', 'list', 'watch']);
+    expect(JSON.stringify(rendered)).toContain('{"name":"KVORUM_CRD_FILE","value":"none"}');
+  });
+
   it('makes no object of a kind that the cluster does not know', () => {
     const kinds = new Set(objects.map(({ kind }) => kind));
     expect(kinds.has('ServiceMonitor') || kinds.has('PrometheusRule')).toBe(false);

@@ -107,12 +107,3 @@ it('a key that cannot be used changes nothing and is told', async () => {
   expect(modes(cluster)).toEqual(new Set(['secured']));
   expect(cluster.condition('Ready')).toBe('True');
 });
-
-it('an operator that may not make Secrets goes on without a key, and says so', async () => {
-  const cluster = new ModelCluster();
-  cluster.createCluster({});
-  cluster.startOperator({ forbidden: ({ path }) => path.includes('/secrets') });
-  await reached(cluster, () => cluster.condition('Ready') === 'True');
-  expect(modes(cluster)).toEqual(new Set(['plain']));
-  expect(cluster.status.conditions?.find(({ type }) => type === 'Secured')?.reason).toBe('NoClusterKey');
-});

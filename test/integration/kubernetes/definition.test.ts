@@ -4,7 +4,7 @@
  */
 import { afterAll, beforeAll, describe, expect, it, jest } from '@jest/globals';
 import { limitsOfCluster, parseKvorumCluster } from '../../../operator/kubernetes/objects/cluster-spec.js';
-import { applyDefinition, readDefinition } from '../../../operator/kubernetes/custom-resource-definition.js';
+import { applyDefinition, readDefinitions } from '../../../operator/kubernetes/custom-resource-definition.js';
 import { explain } from '../../../operator/kubernetes/api/api-transport.js';
 import {
   collectionPath,
@@ -23,15 +23,13 @@ interface Schema {
   properties?: Record<string, Schema>;
 }
 
-const definition = readDefinition(
-  new URL('../../../../charts/kvorum/crds/kvorumclusters.yaml', import.meta.url).pathname,
-);
+const definition = readDefinitions().kvorumclusters;
 
 /** What an empty spec becomes by the defaults of the schema. */
 function defaulted(schema: Schema): unknown {
   if (schema.properties === undefined) return schema.default;
-  const fields = Object.entries(schema.properties).map(([name, inner]) => [name, defaulted(inner)]);
-  return Object.fromEntries(fields.filter(([, value]) => value !== undefined));
+  const fields = Object.entries(schema.properties).filter(([, inner]) => inner.default !== undefined);
+  return Object.fromEntries(fields.map(([name, inner]) => [name, defaulted(inner)]));
 }
 
 describe('definition of KvorumCluster', () => {

@@ -9,6 +9,7 @@ import type { WorkerReport, ControlRequest } from '../../../core/protocol/contro
 import { encodeRing } from '../../../core/protocol/ring-payload.js';
 import type { RingRecord } from '../../../core/ring/ring-record.js';
 import type { ClosableLinks } from '../../../operator/kubernetes/controller-host.js';
+import { readDefinitions } from '../../../operator/kubernetes/custom-resource-definition.js';
 import { KubernetesOperator } from '../../../operator/kubernetes/kubernetes-operator.js';
 import { decodeRingContents } from '../../../operator/kubernetes/ring-store/ring-encoding.js';
 import type { KvorumClusterStatus } from '../../../operator/kubernetes/plans/plan-status.js';
@@ -23,6 +24,7 @@ import type { WorkerDependencies } from '../../unit/control/fake-cluster.js';
 import { EventQueue } from './virtual-time.js';
 
 export const namespace = 'default';
+export const definitions = readDefinitions();
 const heartbeatMs = 500;
 const startOfTime = Date.parse('2026-01-01T00:00:00Z');
 
@@ -156,7 +158,7 @@ export class ModelCluster implements WorkerDependencies {
   // --- operators
   // -------------------------------------------------------------------------------------------------
 
-  startOperator(faults: TransportFaults = {}): OperatorProcess {
+  startOperator(faults: TransportFaults = {}, { managesDefinitions = false } = {}): OperatorProcess {
     const identity = `operator-${this.operators.length + 1}`;
     const process: { alive: boolean } = { alive: true };
     const kill = () => {
@@ -204,7 +206,7 @@ export class ModelCluster implements WorkerDependencies {
       },
       tell: () => undefined,
       recall: (events) => recalled.push(...events.map(({ reason }) => reason)),
-      definition: null,
+      ...{ definitions, managesDefinitions },
       readPublic: () => Promise.reject(new Error('there is nothing outside')),
     });
     const started = Object.assign(process, { operator, transport, kill, recalled });

@@ -5,6 +5,7 @@
 import { applyPatch, failure, isObject, mergePatch, sameJson } from './fake-objects.js';
 import type { ApiAnswer, StoredObject } from './fake-objects.js';
 import { immutableProblem } from './fake-validation.js';
+import { definitionCollection, pruned } from './fake-pruning.js';
 import { parsePath, selects } from './fake-paths.js';
 import type { ObjectPath } from './fake-paths.js';
 
@@ -80,7 +81,7 @@ export class FakeApiServer {
     if (method !== 'PATCH') return failure(405, 'MethodNotAllowed', `no ${method} here`);
     return request.contentType === 'application/apply-patch+yaml'
       ? this.apply(path, path.name, request)
-      : this.patch(path, path.name, request.body);
+      : this.patch(path, path.name, request);
   }
 
   all(collection: string): StoredObject[] {
@@ -133,6 +134,12 @@ export class FakeApiServer {
     }
   }
 
+  /** Returns the object as the installed CRD shows it. Reads do not change the stored object; writes do. */
+  prune(object: StoredObject): StoredObject {
+    const [, group = '', , resource = ''] = this.collectionOf(object).split('/');
+    return pruned(object, this.objects.get(`${definitionCollection}  ${resource}.${group}`));
+  }
+
   private collectionOf(object: StoredObject): string {
     return String(object.collection);
   }
@@ -143,7 +150,9 @@ export class FakeApiServer {
 
   private get(path: ObjectPath, name: string): ApiAnswer {
     const object = this.objects.get(this.key(path, name));
-    return object === undefined ? this.notFound(path, name) : { status: 200, body: shown(object) };
+    return object === undefined
+      ? this.notFound(path, name)
+      : { status: 200, body: shown(this.prune(object)) };
   }
 
   private notFound({ resource }: ObjectPath, name: string): ApiAnswer {
@@ -153,7 +162,7 @@ export class FakeApiServer {
   private list(path: ObjectPath, query: Record<string, string>): ApiAnswer {
     const items = [...this.objects]
       .filter(([key]) => key.startsWith(`${path.collection} ${path.namespace} `))
-      .map(([, object]) => shown(object))
+      .map(([, object]) => shown(this.prune(object)))
       .filter((object) => selects(query, object));
     return {
       status: 200,
@@ -211,13 +220,16 @@ export class FakeApiServer {
     return this.write(path, key, current, next);
   }
 
-  private patch(path: ObjectPath, name: string, body: unknown): ApiAnswer {
+  private patch(path: ObjectPath, name: string, { body, query }: FakeRequest): ApiAnswer {
     const key = this.key(path, name);
     const current = this.objects.get(key);
     if (current === undefined) return this.notFound(path, name);
     const stale = this.staleness(current, isObject(body) ? body.metadata : undefined);
     if (stale !== null) return stale;
-    return this.write(path, key, current, mergePatch(structuredClone(current), body) as StoredObject);
+    const next = mergePatch(structuredClone(this.prune(current)), body) as StoredObject;
+    if (query.fieldValidation === 'Strict' && !sameJson(next, this.prune(next)))
+      return failure(422, 'Invalid', 'strict decoding error: unknown field', name);
+    return this.write(path, key, current, next);
   }
 
   private apply(path: ObjectPath, name: string, { body, query }: FakeRequest): ApiAnswer {
@@ -275,14 +287,14 @@ export class FakeApiServer {
   }
 
   private store(key: string, collection: string, current: StoredObject, next: StoredObject): StoredObject {
-    next.collection = collection;
+    next = this.prune({ ...next, collection });
     next.metadata.resourceVersion = current.metadata.resourceVersion;
     if (sameJson(current, next)) return current;
     this.version += 1;
     next.metadata.resourceVersion = String(this.version);
     const { generation } = current.metadata;
     if (generation !== undefined) {
-      next.metadata.generation = sameJson(current.spec, next.spec) ? generation : generation + 1;
+      next.metadata.generation = sameJson(this.prune(current).spec, next.spec) ? generation : generation + 1;
     }
     this.objects.set(key, next);
     this.tell('MODIFIED', collection, next);

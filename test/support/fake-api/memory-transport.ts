@@ -54,6 +54,7 @@ export class MemoryTransport implements ApiTransport {
   private dead = false;
   private events = 0;
   private readonly bornAt: number;
+  private readonly expirations = new Set<() => void>();
   private readonly ends = new Set<() => void>();
 
   constructor(
@@ -67,6 +68,11 @@ export class MemoryTransport implements ApiTransport {
   kill(): void {
     this.dead = true;
     for (const end of this.ends) end();
+  }
+
+  /** Ends all watches with 410 Gone, so that their caches are listed again. */
+  expireWatches(): void {
+    for (const expire of [...this.expirations]) expire();
   }
 
   request(request: ApiRequest): Promise<ApiReply> {
@@ -139,6 +145,7 @@ export class MemoryTransport implements ApiTransport {
       ended = true;
       unlisten();
       this.ends.delete(stop);
+      this.expirations.delete(gone);
       if (!this.dead) handler.ended(status, reason);
     };
     const deliver = (event: WatchEvent) => {
@@ -155,7 +162,7 @@ export class MemoryTransport implements ApiTransport {
         return;
       }
       this.time.after(watchLatencyMs + this.oldDelay(), () =>
-        deliver({ type: change.type, object: shown(change.object) }),
+        deliver({ type: change.type, object: shown(this.server.prune(change.object)) }),
       );
     };
     const backlog = this.server.changes.filter(matches);
@@ -166,8 +173,10 @@ export class MemoryTransport implements ApiTransport {
       ended = true;
       unlisten();
       this.ends.delete(stop);
+      this.expirations.delete(gone);
     };
     this.ends.add(stop);
+    this.expirations.add(gone);
     if (this.down || from < this.server.compactedBefore) {
       this.time.after(latencyMs, () => (this.down ? finish(0, 'connection refused') : gone()));
     } else for (const change of backlog) pass(change);

@@ -61,6 +61,8 @@ export function observed(sketch: Sketch): Observation {
   const total = 8;
   return {
     cluster: clusterOf(sketch.spec ?? { workers: workers.length }),
+    isSuspended: false,
+    retainedFields: [],
     statefulSet: replicas === null ? null : statefulSet(replicas, sketch.mark),
     pods: workers.flatMap((worker, ordinal) => podOf(worker, ordinal)),
     claims: sketch.claims ?? [],

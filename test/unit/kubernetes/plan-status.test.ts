@@ -71,10 +71,21 @@ describe('a restore', () => {
 });
 
 describe('BackupHealthy', () => {
+  it('is false without a target, even if the last backup succeeded', () => {
+    const backup = { ...observed({ workers: [] }).backup, state: 'good' as const };
+    const observation = observed({ workers: [ready, ready, ready, ready], backup });
+    const status = planStatus({ observation, ...planCluster(observation), refusals: [] });
+    expect(status?.conditions.find(({ type }) => type === 'BackupHealthy')).toMatchObject({
+      status: 'False',
+      message: expect.stringContaining('spec.backup.target is not set'),
+    });
+  });
+
   it('is a condition of its own, which makes nothing else look bad', () => {
     const late = { lastGoodMs: 0, lastGoodBytes: 0, restorable: null, text: 'It is late' };
     const observation = observed({
       workers: [ready, ready, ready, ready],
+      spec: { backup: { target: { claim: { name: 'backups' } } } },
       backup: { state: 'late', ...late },
     });
     const { view, scale, rollout } = planCluster(observation);

@@ -1,0 +1,208 @@
+/**
+ * Provides the KvorumCluster to the rest of the active operator, with a spec that an outdated CRD has not
+ * pruned, and writes its status. See `objects/spec-record.ts` for the method.
+ *
+ * The record has its own ConfigMap. The ring's is unsuitable: it does not exist before the workers do, and a
+ * second writer would cause conflicts during failover.
+ */
+import { isDeepStrictEqual } from 'node:util';
+import type { Timers } from '../ports.js';
+import { isTerminating, uidOf } from './api/api-objects.js';
+import type { ApiObject, ConfigMap } from './api/api-objects.js';
+import { explain, isNotFound, isPermanentFailure } from './api/api-transport.js';
+import type { ApiReply, ApiTransport } from './api/api-transport.js';
+import type { ListWatch } from './api/list-watch.js';
+import { collectionPath, objectPath } from './api/resource-paths.js';
+import { fieldManager } from './field-owner.js';
+import { ownerReference } from './objects/cluster-spec.js';
+import type { ExplicitEntry } from './objects/cluster-spec.js';
+import { labelsOf, namesOf } from './objects/object-names.js';
+import { effectiveSpec, emptyRecord, hasMarker, parseRecord } from './objects/spec-record.js';
+import { schemaMarker, updateRecord } from './objects/spec-record.js';
+import type { SpecRecord } from './objects/spec-record.js';
+import { notForVelero } from './objects/velero.js';
+import { patchStatus } from './patch-status.js';
+
+export interface ClusterSourceOptions {
+  transport: ApiTransport;
+  timers: Timers;
+  namespace: string;
+  cluster: string;
+  /** The schema revision of the KvorumCluster CRD that this operator was built for. */
+  revision: number;
+  watch: ListWatch<ApiObject>;
+  /** Called after each successful read. */
+  refreshed: () => void;
+}
+
+export interface SourcedCluster {
+  /** The cached object, with the effective spec and its generation. */
+  object: ApiObject;
+  /** The object was served by an outdated CRD. Do not reconcile the spec or write the status. */
+  isSuspended: boolean;
+  /** False if the spec may lack fields and there is no record to supply them. */
+  isComplete: boolean;
+  /** The most recent modes that the spec specified. */
+  lastEntry: ExplicitEntry;
+  /** Paths of the spec fields that are taken from the record. */
+  retainedFields: string[];
+}
+
+interface Stored {
+  resourceVersion: string | null;
+  record: SpecRecord | null;
+}
+
+const recordKey = 'record.json';
+/** The watch does not report a change of the CRD, so the object is also read at this interval. */
+const rereadMs = 5_000;
+
+export class ClusterSource {
+  /** Why the record cannot be stored; '' if it can. The operator then uses its copy in memory. */
+  recordProblem = '';
+  /** The API server's reason for rejecting the marker; '' if it was accepted. */
+  markerProblem = '';
+  private record = emptyRecord;
+  private latest: ApiObject | null = null;
+  private readAt = -Infinity;
+
+  constructor(private readonly options: ClusterSourceOptions) {}
+
+  /** Discards the last read. Call it on becoming active, since another operator may have advanced. */
+  reset(): void {
+    this.latest = null;
+  }
+
+  /** Makes the next {@link refresh} read from the API server. */
+  invalidate(): void {
+    this.readAt = -Infinity;
+  }
+
+  /** Returns the cluster, or null if it does not exist or has not been read yet. */
+  current(): SourcedCluster | null {
+    const { watch, cluster, revision } = this.options;
+    const { latest, record } = this;
+    const cached = watch.get(cluster);
+    if (cached === undefined || latest === null || uidOf(cached) !== uidOf(latest)) return null;
+    const metadata = { ...cached.metadata, generation: latest.metadata?.generation ?? 0 };
+    return {
+      object: { ...cached, metadata, spec: effectiveSpec(record, latest) } as ApiObject,
+      isSuspended: !hasMarker(latest, revision) || !hasMarker(cached, revision),
+      isComplete: record.uid === uidOf(latest),
+      lastEntry: { auth: record.auth, tls: record.tls },
+      retainedFields: Object.keys(record.retained).sort(),
+    };
+  }
+
+  /** Reads the object and updates the record if necessary. After a failure the last read stays in effect. */
+  async refresh(): Promise<void> {
+    const { transport, timers, namespace, cluster, revision, watch } = this.options;
+    const cached = watch.get(cluster);
+    if (cached === undefined || isTerminating(cached) || this.isFresh(cached)) return;
+    // Reading the record first makes its version a precondition for the age of the object.
+    const stored = await this.load();
+    if (stored === null) return;
+    const path = objectPath('kvorumclusters', namespace, cluster);
+    const reply = await transport.request({ method: 'GET', path });
+    if (reply.type !== 'done') return;
+    const object = await this.mark(reply.body as ApiObject, stored);
+    if (object === null) return;
+    this.readAt = timers.now();
+    // Restoring the CRD changes no resource version, so the watch would keep its pruned copy.
+    if (hasMarker(object, revision) && !hasMarker(cached, revision)) watch.relist();
+    this.options.refreshed();
+  }
+
+  /**
+   * Patches the status, provided that the stored object is still `object` and the installed CRD is current.
+   * Otherwise the write could prune the spec, or restore the marker of a spec that is already pruned.
+   */
+  writeStatus({ metadata }: ApiObject, status: object): Promise<ApiReply> {
+    const { cluster, revision } = this.options;
+    const body = {
+      metadata: { resourceVersion: metadata?.resourceVersion ?? '' },
+      status: { ...status, ...schemaMarker(revision) },
+    };
+    // An outdated CRD does not define the marker, so strict validation rejects the request.
+    return patchStatus(this.options, 'kvorumclusters', cluster, body, { fieldValidation: 'Strict' });
+  }
+
+  private isFresh(cached: ApiObject): boolean {
+    return (
+      this.current()?.isSuspended === false &&
+      cached.metadata?.generation === this.latest?.metadata?.generation &&
+      this.options.timers.now() - this.readAt < rereadMs
+    );
+  }
+
+  /** Records `object` and adds the marker if the CRD accepts it. Returns null after a transient failure. */
+  private async mark(object: ApiObject, stored: Stored): Promise<ApiObject | null> {
+    // Pruned fields must be stored first: once the marker is back, their absence looks intentional.
+    if (!(await this.adopt(object, stored))) return null;
+    if (hasMarker(object, this.options.revision)) {
+      this.markerProblem = '';
+      return object;
+    }
+    if (this.recordProblem !== '' && Object.keys(this.record.retained).length > 0) return object;
+    const reply = await this.writeStatus(object, {});
+    if (isPermanentFailure(reply)) this.markerProblem = explain(reply);
+    if (reply.type !== 'done') return object;
+    this.markerProblem = '';
+    const marked = reply.body as ApiObject;
+    return (await this.adopt(marked, stored)) ? marked : null;
+  }
+
+  /** Makes `object` the latest read and updates `stored`. Returns false after a transient failure. */
+  private async adopt(object: ApiObject, stored: Stored): Promise<boolean> {
+    const previous = this.recordProblem === '' ? (stored.record ?? this.record) : this.record;
+    const record = updateRecord(previous, object, this.options.revision);
+    if (isDeepStrictEqual(record, stored.record ?? emptyRecord)) this.recordProblem = '';
+    else {
+      const reply = await this.save(record, object, stored.resourceVersion);
+      if (reply.type === 'done') {
+        stored.resourceVersion = (reply.body as ConfigMap).metadata?.resourceVersion ?? null;
+        stored.record = record;
+        this.recordProblem = '';
+      } else if (reply.type === 'refused' && reply.status !== 409) {
+        // A quota or a failing admission webhook must not prevent failover.
+        this.recordProblem = `ConfigMap ${this.name} cannot be written: ${explain(reply)}`;
+      } else return false;
+    }
+    [this.record, this.latest] = [record, object];
+    return true;
+  }
+
+  private get name(): string {
+    return namesOf(this.options.cluster).specRecord;
+  }
+
+  private async load(): Promise<Stored | null> {
+    const { transport, namespace } = this.options;
+    const path = objectPath('configmaps', namespace, this.name);
+    const reply = await transport.request({ method: 'GET', path });
+    if (isNotFound(reply, this.name)) return { resourceVersion: null, record: null };
+    if (reply.type !== 'done') return null;
+    const { metadata, data } = reply.body as ConfigMap;
+    return {
+      resourceVersion: metadata?.resourceVersion ?? null,
+      record: parseRecord(data?.[recordKey] ?? ''),
+    };
+  }
+
+  private save(record: SpecRecord, owner: ApiObject, resourceVersion: string | null): Promise<ApiReply> {
+    const { transport, namespace, cluster } = this.options;
+    const { name } = this;
+    const isNew = resourceVersion === null;
+    const metadata = {
+      ...{ name, namespace, ...(isNew ? {} : { resourceVersion }) },
+      labels: { ...labelsOf(cluster, 'operator'), ...notForVelero },
+      ownerReferences: [ownerReference({ name: cluster, uid: uidOf(owner) })],
+    };
+    return transport.request({
+      method: isNew ? 'POST' : 'PUT',
+      path: isNew ? collectionPath('configmaps', namespace) : objectPath('configmaps', namespace, name),
+      query: { fieldManager },
+      body: { apiVersion: 'v1', kind: 'ConfigMap', metadata, data: { [recordKey]: JSON.stringify(record) } },
+    });
+  }
+}

@@ -1,0 +1,116 @@
+/**
+ * Detects and compensates for pruning of a KvorumCluster.
+ *
+ * While an older CRD is installed, the API server omits newer fields from every response, and any write
+ * removes them permanently. Neither changes the generation. To distinguish pruning from an edit, the operator
+ * writes a marker, `status.schema.revisionN`, which only CRDs of revision N or later define. The marker is
+ * pruned whenever spec fields are, so an object that has it is complete.
+ *
+ * The record holds the last complete spec. It supplies the fields that an object without the marker lacks.
+ */
+import { uidOf } from '../api/api-objects.js';
+import type { ApiObject } from '../api/api-objects.js';
+import { explicitEntryOf } from './cluster-spec.js';
+import type { ExplicitEntry } from './cluster-spec.js';
+import { fieldsOf, isFields, limitDepth } from './untrusted-fields.js';
+import type { Fields } from './untrusted-fields.js';
+
+export interface SpecRecord extends ExplicitEntry {
+  /** The UID of the KvorumCluster that `spec` was read from. */
+  uid: string;
+  generation: number;
+  /** The schema revision of the marker that the object had. */
+  revision: number;
+  spec: Fields;
+  /** Pruned values that stay in effect until the spec sets them again, by path, such as `backup.log`. */
+  retained: Fields;
+}
+
+export const emptyRecord: SpecRecord = {
+  ...{ uid: '', generation: 0, revision: 0 },
+  ...{ spec: {}, retained: {}, auth: null, tls: null },
+};
+
+/** These fields permit something unsafe, so their absence is always accepted. */
+const neverRetained = new Set(['plainStreams', 'acceptLoss']);
+
+/** Returns the part of a status that marks an object as complete under `revision`. */
+export function schemaMarker(revision: number): { schema: Record<string, true> } {
+  return { schema: { [`revision${revision}`]: true } };
+}
+
+export function hasMarker(object: ApiObject, revision: number): boolean {
+  return fieldsOf(fieldsOf(fieldsOf(object).status).schema)[`revision${revision}`] === true;
+}
+
+/**
+ * Returns the record after reading `object`.
+ *
+ * @param revision - The schema revision of this operator.
+ */
+export function updateRecord(previous: SpecRecord, object: ApiObject, revision: number): SpecRecord {
+  const spec = specOf(object);
+  const explicit = explicitEntryOf(spec.clients);
+  // The modes outlive the object: its workers and data can, too.
+  const modes = { auth: explicit.auth ?? previous.auth, tls: explicit.tls ?? previous.tls };
+  const record = previous.uid === uidOf(object) ? previous : emptyRecord;
+  const pruned = hasMarker(object, record.revision) ? {} : missingFields(record.spec, spec);
+  const retained = Object.fromEntries(
+    Object.entries({ ...record.retained, ...pruned }).filter(([path]) => isMissing(spec, path)),
+  );
+  if (!hasMarker(object, revision)) return { ...record, retained, ...modes };
+  const generation = object.metadata?.generation ?? 0;
+  return { uid: uidOf(object), generation, revision, spec, retained, ...modes };
+}
+
+/** Returns the spec to act on. `record` must have been updated with `object`. */
+export function effectiveSpec(record: SpecRecord, object: ApiObject): Fields {
+  // Prefer the recorded copy of an unchanged spec: an older CRD also adds its own defaults.
+  const isUnchanged = record.uid === uidOf(object) && record.generation === object.metadata?.generation;
+  const spec = { ...(isUnchanged ? record.spec : specOf(object)) };
+  for (const [path, value] of Object.entries(record.retained)) {
+    const [name = '', member] = path.split('.');
+    spec[name] = member === undefined ? value : { ...fieldsOf(spec[name]), [member]: value };
+  }
+  return spec;
+}
+
+function specOf(object: ApiObject): Fields {
+  return fieldsOf(limitDepth(fieldsOf(object).spec));
+}
+
+/** Compares two levels only. Deeper members can be alternatives, such as the kinds of backup target. */
+function missingFields(complete: Fields, spec: Fields): Fields {
+  const candidates = Object.entries(complete).flatMap(([name, value]): [string, unknown][] => [
+    [name, value],
+    ...Object.entries(fieldsOf(value)).map(([member, inner]): [string, unknown] => [
+      `${name}.${member}`,
+      inner,
+    ]),
+  ]);
+  return Object.fromEntries(candidates.filter(([path]) => isMissing(spec, path)));
+}
+
+/** Returns whether the field is absent although its parent is present. */
+function isMissing(spec: Fields, path: string): boolean {
+  if (neverRetained.has(path) || !/^[a-zA-Z]\w*(\.\w+)?$/.test(path)) return false;
+  const [name = '', member] = path.split('.');
+  const parent = member === undefined ? spec : spec[name];
+  return isFields(parent) && parent[member ?? name] === undefined;
+}
+
+/** Parses a stored record. If it is malformed, returns one with the strictest modes and no spec. */
+export function parseRecord(text: string): SpecRecord {
+  const strictest: SpecRecord = { ...emptyRecord, auth: 'enforce', tls: 'required' };
+  let fields: Fields;
+  try {
+    fields = fieldsOf(limitDepth(JSON.parse(text), 34));
+  } catch {
+    return strictest;
+  }
+  const { uid, generation, revision, spec, retained, auth, tls } = fields;
+  if (typeof uid !== 'string' || typeof generation !== 'number' || typeof revision !== 'number')
+    return strictest;
+  if (!isFields(spec) || !isFields(retained) || auth === undefined || tls === undefined) return strictest;
+  return { uid, generation, revision, spec, retained, ...explicitEntryOf({ auth, tls }) };
+}

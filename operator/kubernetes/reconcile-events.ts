@@ -1,0 +1,44 @@
+/** The Kubernetes Events that report changes to the workers. */
+import type { TellEvent } from '../events/event-batcher.js';
+import type { StatefulSet } from './api/api-objects.js';
+import type { RolloutStep } from './plans/plan-rollout.js';
+
+interface Recorder {
+  tell: TellEvent;
+}
+
+/** Reports that the StatefulSet was applied with `to` replicas. `before` is null if it was created. */
+export function reportApplied(
+  events: Recorder,
+  before: StatefulSet | null,
+  applied: StatefulSet,
+  to: number,
+): void {
+  const from = before?.spec?.replicas ?? 0;
+  if (before === null) events.tell('Normal', 'Created', `Starting ${to} workers`);
+  else if (to > from) events.tell('Normal', 'ScalingUp', `Adding ${to - from} workers to ${from}`);
+  else if (to < from) events.tell('Normal', 'ScaledDown', `Removed ${from - to} drained workers of ${from}`);
+  else if (before.metadata?.generation !== applied.metadata?.generation) {
+    events.tell(
+      'Normal',
+      'SettingsChanged',
+      'The workers have new settings, which are rolled out one by one',
+    );
+  }
+}
+
+/** Reports a completed step of a rolling restart. */
+export function reportStep(events: Recorder, step: RolloutStep): void {
+  switch (step.type) {
+    case 'mark':
+      return events.tell(
+        'Normal',
+        'RestartPlanned',
+        `${step.id} hands over its primaries before its restart`,
+      );
+    case 'unmark':
+      return events.tell('Normal', 'WorkerRestarted', `${step.mark.pod} is back and level`);
+    case 'deletePod':
+      return events.tell('Normal', 'WorkerRestarting', `Restarting ${step.id}: ${step.reason}`);
+  }
+}

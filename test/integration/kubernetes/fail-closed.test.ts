@@ -1,0 +1,225 @@
+/** No missing permission, Secret or invalid value makes the operator weaken the security of a cluster. */
+import { describe, expect, it, jest } from '@jest/globals';
+import type { ApiObject, StatefulSet } from '../../../operator/kubernetes/api/api-objects.js';
+import type { ApiRequest } from '../../../operator/kubernetes/api/api-transport.js';
+import { testRestoreJob } from '../../../operator/kubernetes/backups/test-restore-job.js';
+import { desiredClaimObjects } from '../../../operator/kubernetes/objects/backup-claims.js';
+import { streamModeOf } from '../../../operator/kubernetes/objects/stream-mode.js';
+import { parseRestore } from '../../../operator/kubernetes/restores/restore-objects.js';
+import { clusterOf } from '../../support/cluster-of.js';
+import { failure } from '../../support/fake-api/fake-objects.js';
+import type { TransportFaults } from '../../support/fake-api/memory-transport.js';
+import type { ModelCluster } from './model-cluster.js';
+import { conditionOf, create, grantAccess, killOperators, makeDefaultsOpen } from './secured-model.js';
+import { newModel, policyOf, stored, until, workerLabels } from './secured-model.js';
+
+jest.setTimeout(120_000);
+
+const statefulSets = 'apis/apps/v1/statefulsets';
+const secrets = 'api/v1/secrets';
+const backup = { target: { claim: { name: 'backups' } } };
+const open = { clients: { auth: 'open', tls: 'none' } };
+
+const forbidding = (part: string, method?: string): TransportFaults => ({
+  forbidden: (request: ApiRequest) =>
+    request.path.includes(part) && request.method === (method ?? request.method),
+});
+
+async function running(spec: object = {}, faults: TransportFaults = {}, cluster = newModel()) {
+  cluster.createCluster({ workers: 3, partitions: 2, ...spec });
+  cluster.startOperator(faults);
+  await until(cluster, () => cluster.condition('Ready') === 'True' && policyOf(cluster) !== undefined);
+  return cluster;
+}
+
+function createSecret(cluster: ModelCluster, name: string, field: string, text: string): void {
+  create(cluster, secrets, { metadata: { name }, data: { [field]: Buffer.from(text).toString('base64') } });
+}
+
+describe('without a cluster key', () => {
+  const causes: [string, RegExp, (cluster: ModelCluster) => TransportFaults][] = [
+    ['creating the Secret is forbidden', /403 POST/, () => forbidding('/secrets', 'POST')],
+    ['reading the Secret is forbidden', /403 GET/, () => forbidding('/secrets', 'GET')],
+    ['the Secret is malformed', /hexadecimal/, (c) => (createSecret(c, 'kv-cluster-key', 'keys', 'x'), {})],
+    ['the Secret has no key', /hexadecimal/, (c) => (createSecret(c, 'kv-cluster-key', 'other', 'x'), {})],
+    [
+      'an admission webhook for Secrets is down',
+      /500 failed calling webhook/,
+      ({ api }) => {
+        const handle = api.handle.bind(api);
+        api.handle = (request) =>
+          request.method === 'POST' && request.path.endsWith('/secrets')
+            ? failure(500, 'InternalError', 'failed calling webhook')
+            : handle(request);
+        return {};
+      },
+    ],
+  ];
+
+  describe.each([{}, open, { plainStreams: true }])('a new cluster with spec %j', (spec) => {
+    it.each(causes)('starts no pods and reports that %s', async (_cause, message, arrange) => {
+      const cluster = newModel();
+      cluster.createCluster({ backup, ...spec });
+      cluster.startOperator(arrange(cluster));
+      await cluster.time.run(20_000);
+      expect(cluster.api.all(statefulSets)).toEqual([]);
+      expect(cluster.status).toMatchObject({ phase: 'Blocked', message: expect.stringMatching(message) });
+      expect(conditionOf(cluster, 'Ready')).toMatchObject({ status: 'False', reason: 'NoClusterKey' });
+      expect(conditionOf(cluster, 'Degraded')).toMatchObject({ status: 'True', reason: 'NoClusterKey' });
+    });
+  });
+
+  it('a new cluster starts once the permission is granted', async () => {
+    const cluster = newModel();
+    const forbidden = ({ path }: ApiRequest) => path.includes('/secrets') && cluster.now < 20_000;
+    await running({}, { forbidden }, cluster);
+    expect(cluster.pods().map(({ spec }) => streamModeOf(spec))).toEqual(['secured', 'secured', 'secured']);
+  });
+
+  it('a running cluster is not changed, and its operator does not fall back to plaintext', async () => {
+    const cluster = await running();
+    const pods = () => cluster.pods().map(({ metadata }) => metadata.uid);
+    const before = pods();
+    killOperators(cluster);
+    cluster.patchSpec({ workers: 4, image: 'kvorum:2' });
+    const { operator } = cluster.startOperator(forbidding('/secrets'));
+    await cluster.time.run(30_000);
+    expect(pods()).toEqual(before);
+    expect(operator.admission.allowsPlain).toBe(false);
+    expect(conditionOf(cluster, 'Degraded')?.reason).toBe('NoClusterKey');
+  });
+});
+
+describe('a new cluster requires a token and TLS', () => {
+  const issuerRef = { name: 'company-ca' };
+  const stray = (name: string, metadata: object) => (cluster: ModelCluster) => {
+    create(cluster, 'api/v1/pods', { kind: 'Pod', metadata: { name, labels: workerLabels, ...metadata } });
+    cluster.after(2_000, () => cluster.api.erase(stored(cluster, 'api/v1/pods', name)));
+  };
+  const cases: {
+    when: string;
+    spec?: object;
+    faults?: TransportFaults;
+    arrange?: (cluster: ModelCluster) => void;
+    degraded?: string;
+  }[] = [
+    { when: 'the TLS Secret is forbidden', faults: forbidding('kv-tls'), degraded: 'NoCertificate' },
+    { when: 'cert-manager issues nothing', spec: { clients: { issuerRef } }, degraded: 'NoCertificate' },
+    {
+      when: 'the TLS Secret is malformed',
+      spec: { clients: { issuerRef } },
+      arrange: (cluster) => createSecret(cluster, 'kv-tls', 'tls.crt', 'x'),
+      degraded: 'NoCertificate',
+    },
+    { when: 'the signing keys are forbidden', faults: forbidding('/openid/') },
+    {
+      when: 'the signing keys are malformed',
+      arrange: (c) => c.api.documents.set('/openid/v1/jwks', { keys: [null] }),
+    },
+    { when: 'a KvorumAccess is invalid', arrange: (cluster) => grantAccess(cluster, 'a', { rules: 7 }) },
+    {
+      when: 'the spec record cannot be written',
+      faults: { forbidden: ({ body }) => (body as ApiObject | undefined)?.metadata?.name === 'kv-spec' },
+      degraded: 'Refused',
+    },
+    { when: 'an unrelated pod has the labels of a worker', arrange: stray('debug', {}) },
+    {
+      when: 'a worker of an uninstalled release is terminating',
+      arrange: stray('kv-worker-7', { deletionTimestamp: '2026-01-01T00:00:30Z' }),
+    },
+  ];
+
+  it.each(cases)('when $when', async ({ spec, faults, arrange, degraded }) => {
+    const cluster = newModel();
+    arrange?.(cluster);
+    await running(spec, faults, cluster);
+    expect(policyOf(cluster)).toMatchObject({ mode: 'enforce', tls: 'required', grants: [] });
+    if (degraded !== undefined)
+      await until(cluster, () => conditionOf(cluster, 'Degraded')?.reason === degraded);
+  });
+});
+
+describe('a running cluster', () => {
+  it('survives an exception during reconciliation', async () => {
+    const cluster = await running();
+    const statefulSet = stored(cluster, statefulSets, 'kv-worker');
+    // A real API server never returns this.
+    cluster.api.update(statefulSet, (copy) => (copy.spec = { template: { spec: { containers: 7 } } }));
+    await until(cluster, () => cluster.log.some((line) => line.includes('reconciliation failed')));
+    cluster.api.update(statefulSet, (copy) => (copy.spec = statefulSet.spec));
+    cluster.patchSpec({ workers: 4 });
+    await until(cluster, () => cluster.status.ready === '4/4');
+    expect(cluster.operators).toHaveLength(1);
+  });
+
+  it('enforces authentication on request even if KvorumAccess objects cannot be listed', async () => {
+    const cluster = await running(open, forbidding('kvorumaccesses'));
+    cluster.patchSpec({ clients: { auth: 'enforce', tls: 'required' } });
+    await until(cluster, () => policyOf(cluster)?.mode === 'enforce');
+    expect(policyOf(cluster)).toMatchObject({ tls: 'required', grants: [] });
+  });
+
+  it('keeps rejecting peers without the key after its StatefulSet was deleted', async () => {
+    const cluster = await running();
+    for (const pod of cluster.pods()) cluster.api.update(pod, (copy) => delete copy.metadata.ownerReferences);
+    cluster.api.erase(stored(cluster, statefulSets, 'kv-worker'));
+    await until(cluster, () => cluster.api.all(statefulSets).length > 0);
+    const { spec } = stored(cluster, statefulSets, 'kv-worker') as StatefulSet;
+    expect(streamModeOf(spec?.template?.spec)).toBe('secured');
+  });
+
+  it('assumes the strictest modes if the spec has none and the record is corrupt', async () => {
+    const cluster = await running(open);
+    makeDefaultsOpen(cluster);
+    cluster.patchSpec({ clients: null });
+    cluster.api.update(stored(cluster, 'api/v1/configmaps', 'kv-spec'), (copy) => (copy.data = {}));
+    cluster.startOperator();
+    await until(cluster, () => policyOf(cluster)?.mode === 'enforce');
+    expect(policyOf(cluster)?.tls).toBe('required');
+  });
+});
+
+describe('an invalid value is reported and never replaced by a weaker default', () => {
+  it.each([
+    ['clients.auth', { clients: { auth: 'Enforce' } }, { auth: 'enforce' }],
+    ['clients.tls', { clients: { tls: 'mutual' } }, { tls: 'required' }],
+    ['clients.audit', { clients: { audit: true } }, { audit: 'all' }],
+    ['clients.localDoor', { clients: { localDoor: 'false' } }, { localDoor: false }],
+    ['clients.issuerRef', { clients: { issuerRef: 'company-ca' } }, {}],
+    ['clients', { clients: 'enforce' }, { auth: 'enforce', tls: 'required' }],
+    ['reads', { reads: 'quorum' }, {}],
+    ['backup.encryption', { backup: { ...backup, encryption: 'age1' } }, { backup: { target: null } }],
+    [
+      'backup.encryption.recipients',
+      { backup: { ...backup, encryption: { recipients: 'age1' } } },
+      { backup: { target: null } },
+    ],
+    ['backup.log.keep', { backup: { log: { keep: '999999999999999d' } } }, {}],
+    ['restore.at', { restore: { ...backup, at: 'yesterday' } }, {}],
+  ])('in %s', (field, spec, parsed) => {
+    expect(clusterOf(spec)).toMatchObject({
+      spec: parsed,
+      problems: [expect.stringContaining(`${field} must`)],
+    });
+  });
+
+  it.each([{ dryRun: 'true' }, { prefix: 7 }, { at: 'yesterday' }, { backup: 2026 }])(
+    'in a KvorumRestore: %j',
+    (spec) => {
+      expect(parseRestore({ spec } as object).problem).toContain(`spec.${Object.keys(spec).join()} must`);
+    },
+  );
+});
+
+it('auxiliary pods require the cluster key even if workers do not', () => {
+  const cluster = clusterOf({ ...open, plainStreams: true, backup });
+  const [, server] = desiredClaimObjects(cluster, { name: 'kv-backups', claimName: 'backups', replicas: 1 });
+  const target = cluster.spec.backup.target ?? { folder: '' };
+  const job = testRestoreJob(cluster, { name: 'test', backup: 'a', target, identity: '' });
+  for (const pod of [(server?.body as StatefulSet).spec?.template?.spec, job.spec?.template?.spec]) {
+    expect(streamModeOf(pod)).toBe('secured');
+    const key = pod?.volumes?.find(({ secret }) => secret?.secretName === 'kv-cluster-key');
+    expect(key?.secret).toEqual({ secretName: 'kv-cluster-key', defaultMode: 0o440 });
+    expect(pod?.automountServiceAccountToken).toBe(false);
+  }
+});
