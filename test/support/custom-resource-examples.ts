@@ -1,0 +1,61 @@
+/** Valid custom resources that contain every field of their schema, as input for fuzzing. */
+import { readDefinitions } from '../../operator/kubernetes/custom-resource-definition.js';
+import type { CustomResource } from '../../operator/kubernetes/custom-resource-definition.js';
+import { mergePatch } from './fake-api/fake-objects.js';
+import { schemaOf } from './fake-api/fake-pruning.js';
+
+interface Schema {
+  type?: string;
+  format?: string;
+  default?: unknown;
+  enum?: unknown[];
+  properties?: Record<string, Schema>;
+  additionalProperties?: Schema;
+  items?: Schema;
+}
+
+const definitions = readDefinitions();
+
+/** Values for the fields whose generated example would be invalid or would skip code. */
+const overrides: Record<CustomResource, object> = {
+  kvorumclusters: {
+    spec: {
+      ...{ workers: 3, replicationFactor: 3, partitions: 1, image: 'kvorum:1', acceptLoss: '' },
+      clients: { auth: 'enforce', tls: 'required' },
+      backup: { log: { every: '60s', keep: '7d' } },
+    },
+    status: {
+      access: { issuers: [{ issuer: 'x', audiences: ['x'], isKubernetes: true, keys: [{ kid: 'a' }] }] },
+    },
+  },
+  kvorumaccesses: { spec: { cluster: 'kv' } },
+  kvorumbackups: { spec: { cluster: 'kv', deadline: '1h' }, status: { phase: 'Running' } },
+  kvorumbackupschedules: {
+    spec: {
+      cluster: 'kv',
+      schedule: '0 3 * * *',
+      timeZone: 'UTC',
+      deadline: '1h',
+      testRestore: { every: '1d' },
+    },
+  },
+  kvorumrestores: { spec: { cluster: 'kv' }, status: { phase: 'Running', progress: '1/2' } },
+};
+
+export function exampleOf(resource: CustomResource): { spec: object; status: object } {
+  const { spec, status } = schemaOf(definitions[resource]).properties ?? {};
+  const generated = { spec: generate(spec), status: generate(status) };
+  return mergePatch(generated, overrides[resource]) as { spec: object; status: object };
+}
+
+function generate(schema: Schema = {}): unknown {
+  const { type, properties, additionalProperties, items } = schema;
+  if (properties !== undefined)
+    return Object.fromEntries(Object.entries(properties).map(([name, inner]) => [name, generate(inner)]));
+  if (type === 'object') return { key: generate(additionalProperties) };
+  if (type === 'array') return [generate(items)];
+  const byType = type === 'boolean' ? false : type === 'integer' || type === 'number' ? 1 : 'x';
+  return (
+    schema.default ?? schema.enum?.[0] ?? (schema.format === 'date-time' ? '2026-01-01T00:00:00Z' : byType)
+  );
+}

@@ -1,0 +1,134 @@
+/** Every JSON type in every field of the objects that users can edit, through the parsers and planners. */
+import { expect, it, jest } from '@jest/globals';
+import { RingJsonError } from '../../../core/ring/ring-json.js';
+import { ringNotesOf } from '../../../core/ring/ring-notes.js';
+import { accessStatus, accessStatusOf } from '../../../operator/kubernetes/access/access-status.js';
+import type { ApiObject } from '../../../operator/kubernetes/api/api-objects.js';
+import { parseBackup, parseSchedule } from '../../../operator/kubernetes/backups/backup-objects.js';
+import { failedStatus } from '../../../operator/kubernetes/backups/plan-backups.js';
+import { reportIn } from '../../../operator/kubernetes/backups/test-restore-job.js';
+import { certificateRequest } from '../../../operator/kubernetes/objects/certificate-request.js';
+import { entryOf, parseKvorumCluster } from '../../../operator/kubernetes/objects/cluster-spec.js';
+import { effectiveSpec, emptyRecord, parseRecord } from '../../../operator/kubernetes/objects/spec-record.js';
+import { updateRecord } from '../../../operator/kubernetes/objects/spec-record.js';
+import { planCluster } from '../../../operator/kubernetes/plans/plan-cluster.js';
+import { planStatus, sameStatus } from '../../../operator/kubernetes/plans/plan-status.js';
+import { parseRestore, progressIn } from '../../../operator/kubernetes/restores/restore-objects.js';
+import { refusedStatus, statusOf } from '../../../operator/kubernetes/restores/restore-objects.js';
+import { decodeRingContents } from '../../../operator/kubernetes/ring-store/ring-encoding.js';
+import { exampleOf } from '../../support/custom-resource-examples.js';
+import { failedMutations } from '../../support/json-mutations.js';
+import { observed, wallMs } from './observed.js';
+
+jest.setTimeout(120_000);
+
+/** The API server validates metadata regardless of the CRD. */
+const metadata = { name: 'kv', namespace: 'default', uid: 'uid-kv', generation: 1 };
+const objectOf = (text: string): ApiObject => ({ ...(JSON.parse(text) as object), metadata });
+const base = observed({ workers: [{}, {}, {}] });
+
+it('plans for any KvorumCluster without weakening its modes', async () => {
+  const example = exampleOf('kvorumclusters');
+  expect(parseKvorumCluster({ ...example, metadata }, null).problems).toEqual([]);
+  const previous = updateRecord(emptyRecord, objectOf(JSON.stringify(example)), 1);
+  const failures = await failedMutations(example, (text) => {
+    const object = objectOf(text);
+    const record = parseRecord(JSON.stringify(updateRecord(previous, object, 1)));
+    const cluster = parseKvorumCluster(object, null, { lastEntry: record });
+    const observation = { ...base, cluster };
+    const plan = planCluster(observation);
+    const status = planStatus({ observation, ...plan, refusals: [] });
+    sameStatus(status ?? {}, cluster.status);
+    JSON.stringify([plan.statefulSet, plan.supportingObjects, certificateRequest(cluster)]);
+    JSON.stringify(accessStatusOf(cluster.status));
+    const { auth, tls } = entryOf(cluster);
+    if (auth !== 'enforce' || tls !== 'required') throw new Error(`weakened to ${auth}, ${tls}`);
+  });
+  expect(failures).toEqual([]);
+});
+
+it.each([
+  [
+    'kvorumaccesses',
+    (object: ApiObject) =>
+      accessStatus(object, { mode: 'enforce', fault: '', enforced: { text: '', isWhole: true }, wallMs }),
+  ],
+  ['kvorumbackups', (object: ApiObject) => failedStatus(parseBackup(object), '', wallMs)],
+  ['kvorumbackupschedules', parseSchedule],
+  [
+    'kvorumrestores',
+    (object: ApiObject) => {
+      const restore = parseRestore(object);
+      return [statusOf(restore, progressIn(restore), wallMs), refusedStatus(restore, '', wallMs)];
+    },
+  ],
+] as const)('computes a status for any of the %s', async (resource, statusFor) => {
+  const check = (text: string) => JSON.stringify(statusFor(objectOf(text)));
+  expect(await failedMutations(exampleOf(resource), check)).toEqual([]);
+});
+
+it('reads any spec record without weakening its modes', async () => {
+  const record = {
+    ...emptyRecord,
+    uid: 'uid-kv',
+    generation: 1,
+    revision: 1,
+    auth: 'enforce',
+    tls: 'required',
+  };
+  const document = { ...record, spec: { clients: { auth: 'enforce' } }, retained: { 'backup.log': {} } };
+  const failures = await failedMutations(document, (text) => {
+    const object = objectOf('{}');
+    const updated = updateRecord(parseRecord(text), object, 1);
+    JSON.stringify([updated, effectiveSpec(updated, object)]);
+    // Null is valid: the spec has never had the field.
+    if (!text.includes('"auth":null')) expect(updated.auth).toBe('enforce');
+  });
+  expect(failures).toEqual([]);
+});
+
+it('accepts a ring or rejects it with a reason', async () => {
+  const ring = observed({ workers: [{}] }).controller?.ring;
+  expect(decodeRingContents({ data: { 'ring.json': JSON.stringify(ring) } }).record).toEqual(ring);
+  const failures = await failedMutations(ring, (text) => {
+    try {
+      decodeRingContents({ data: { 'ring.json': text } });
+    } catch (error) {
+      if (!(error instanceof RingJsonError)) throw error;
+    }
+  });
+  expect(failures).toEqual([]);
+});
+
+it('returns ring notes that can be written back, or none', async () => {
+  const stores = [{ id: 'a', storeId: 'b', bootCount: 1, runId: 'c', position: 1 }];
+  const notes = {
+    life: 'a',
+    epochsAbove: 0,
+    homes: ['a'],
+    stores,
+    losses: [{ partition: 0, code: 'a', epoch: 1 }],
+  };
+  const failures = await failedMutations(notes, (text) => {
+    const parsed = ringNotesOf(JSON.parse(text));
+    expect(ringNotesOf(JSON.parse(JSON.stringify(parsed)))).toEqual(parsed);
+  });
+  expect(failures).toEqual([]);
+});
+
+it('reads any report of a test restore', async () => {
+  const failures = await failedMutations({ backup: 'a', keys: 1, seconds: 1, reason: '' }, (message) => {
+    const report = reportIn([{ status: { containerStatuses: [{ state: { terminated: { message } } }] } }]);
+    return Object.values(report ?? {}).join();
+  });
+  expect(failures).toEqual([]);
+});
+
+it('bounds the number of workers that other objects imply', () => {
+  const statefulSet = { ...base.statefulSet, spec: { replicas: 2 ** 31 - 1 } };
+  expect(planCluster({ ...base, statefulSet }).expected).toHaveLength(1_000);
+  const pods = [...base.pods, { metadata: { name: 'kv-worker-999999' } }];
+  expect(planCluster({ ...base, pods }).expected).toHaveLength(3);
+  const claims = [{ metadata: { name: 'data-kv-worker-999999' } }];
+  expect(planCluster({ ...base, statefulSet: null, controller: null, claims }).scale.replicas).toBe(3);
+});
