@@ -109,7 +109,7 @@ function missingFor({ name, needs }: Scenario): string[] {
   const missing = needs.filter((fault: Fault) => !canInflict(fault)).map((fault) => `KVORUM_${fault}`);
   if (['upgrade', 'rollback', 'operators-killed'].includes(name) && options['next-image'] === '')
     missing.push('KVORUM_NEXT_IMAGE');
-  if (name === 'earlier-release') {
+  if (name === 'earlier-release' || name === 'older-operator') {
     if (options['earlier-image'] === '') missing.push('KVORUM_EARLIER_IMAGE');
     if (options['earlier-chart'] === '') missing.push('KVORUM_EARLIER_CHART');
   }

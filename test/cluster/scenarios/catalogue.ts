@@ -11,8 +11,10 @@ import { keyChanged, strangers } from './cluster-key.js';
 import { brokenUpgrade, controlPlaneDown, earlierRelease, grow } from './changes.js';
 import { paused, rollback, scale, upgrade } from './changes.js';
 import { everythingBurns } from './everything-burns.js';
+import { noClusterKey } from './no-cluster-key.js';
 import { helmTest, install, pastedCommands, reinstall } from './installation.js';
 import { cutOff, goneForGood, powerLost, powerLostWithOperator } from './node-loss.js';
+import { olderOperator } from './older-operator.js';
 import { operatorsKilled } from './operator-loss.js';
 import { ringAndVolumeDeleted, volumeFromBefore, volumesSwapped } from './volume-mix-ups.js';
 import { podDeleted, processKilled, volumeDeleted } from './worker-loss.js';
@@ -63,6 +65,9 @@ export const scenarios: Scenario[] = [
   { name: 'reinstall', needs: [], run: reinstall },
   { name: 'everything-burns', needs: [], run: everythingBurns },
   { name: 'backup-procedures', needs: [], run: backupProcedures },
+  // These two install their own clusters, in other namespaces.
+  { name: 'no-cluster-key', needs: [], run: noClusterKey },
+  { name: 'older-operator', needs: [], run: olderOperator },
   // It removes the store, and begins another with the earlier release.
   { name: 'earlier-release', needs: [], run: earlierRelease },
 ];
