@@ -11,7 +11,7 @@ metadata:
   name: kvorumaccesses.kvorum.dev
   annotations:
     kvorum.dev/schema-revision: '1'
-    kvorum.dev/schema-digest: 'ce9202ed50866828'
+    kvorum.dev/schema-digest: 'f807c32a4d3af16e'
   labels:
     app.kubernetes.io/name: kvorum
     app.kubernetes.io/component: definition

@@ -19,11 +19,11 @@ function revised(text) {
   const previous = Number(annotations['kvorum.dev/schema-revision']);
   const next = previous + 1;
   // Only KvorumCluster has markers. Earlier ones stay, because older operators write them.
-  const lastMarker = new RegExp(`^( +)revision${previous}: \\{type: boolean\\}\\n`, 'm');
+  const lastMarker = new RegExp(`^( +)revision${previous}:.*\\n`, 'm');
   const increased = text
     .replace(/(kvorum\.dev\/schema-revision: ).*/, `$1'${next}'`)
     .replace(/(title: .* revision )\d+$/m, `$1${next}`)
-    .replace(lastMarker, `$&$1revision${next}: {type: boolean}\n`);
+    .replace(lastMarker, `$&$1revision${next}: { type: boolean }\n`);
   return increased.replace(/(kvorum\.dev\/schema-digest: ).*/, `$1'${digestOf(increased)}'`);
 }
 
