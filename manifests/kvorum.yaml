@@ -203,7 +203,7 @@ metadata:
   name: kvorumbackups.kvorum.dev
   annotations:
     kvorum.dev/schema-revision: '1'
-    kvorum.dev/schema-digest: 'c562738e761c55c3'
+    kvorum.dev/schema-digest: '7ec0d989f0c49b9e'
   labels:
     app.kubernetes.io/name: kvorum
     app.kubernetes.io/component: definition
