@@ -29,6 +29,8 @@ class Story {
   run = '';
   running: BackupProgress | null = null;
   begun = 0;
+  /** Whether a started backup runs until `completeBackup`. Otherwise it exits immediately. */
+  keepsRunning = false;
   readonly log: ArchivedLog;
 
   constructor() {
@@ -46,6 +48,7 @@ class Story {
       configure: () => undefined,
       begin: () => {
         this.begun += 1;
+        if (this.keepsRunning) this.running = { id: 'one' } as BackupProgress;
         return { id: 'one' };
       },
       survey: (_target: unknown, _keep: unknown, done: (survey: Survey) => void) =>
@@ -143,6 +146,7 @@ it('is whole again by itself after a day without its target', () => {
   }
   expect(story.measured.lagMs(story.timers.wall())).toBeGreaterThan(23 * 3_600_000);
   story.logs.isAway = false;
+  story.keepsRunning = true;
   for (let count = 0; count < 5; count += 1) {
     write();
     story.goOn(60);
@@ -201,6 +205,7 @@ it('starts a new log range and takes a base backup when the target is emptied', 
   const story = new Story().withBase();
   const next = story.logs.marks.splice(0).length + 1;
   story.stored.length = 0;
+  story.keepsRunning = true;
   story.goOn(60);
   expect(story.logs.marks[0]).toMatchObject({ number: next, first: next });
   expect(story.measured).toMatchObject({ restorable: null, latestPointMs: 0, gaps: 1 });
