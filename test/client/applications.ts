@@ -2,7 +2,16 @@
  * What applications do with a store: one watches, one holds a lock, one counts, one does the jobs of a queue,
  * and one imports a file. What they find must be true whatever happens to the store meanwhile.
  */
-import { append, count, increment, LockTakenError, watch, withLock, work } from '@kvorum/client';
+import {
+  append,
+  count,
+  increment,
+  LockTakenError,
+  UnknownOutcomeError,
+  watch,
+  withLock,
+  work,
+} from '@kvorum/client';
 import type { Collection } from '@kvorum/client';
 
 export interface Applications {
@@ -94,7 +103,9 @@ async function holdLock(store: Collection<string>, isOver: () => boolean): Promi
       while (!isOver() && !signal.aborted) {
         const rival = withLock(store, 'lock', () => 'has the lock too', { waitMs: 5_000 });
         const outcome = await rival.catch((error: unknown) => error);
-        if (!(outcome instanceof LockTakenError)) problems.push(`the rival: ${String(outcome)}`);
+        // The outcome is unknown if a worker is killed during the last attempt.
+        const isExcluded = outcome instanceof LockTakenError || outcome instanceof UnknownOutcomeError;
+        if (!isExcluded) problems.push(`the rival: ${String(outcome)}`);
       }
       if (signal.aborted) problems.push('the lock was lost');
     },

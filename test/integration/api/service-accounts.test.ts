@@ -94,7 +94,8 @@ it('checks a batch as a whole when its client is known', async () => {
 });
 
 async function watching(token: string): Promise<Response> {
-  const asked = api.fetch('/v1/watch?prefix=shop/', { headers: bearer(token) });
+  // The server closes the connection of a revoked watch, so the next request must not reuse it.
+  const asked = api.fetch('/v1/watch?prefix=shop/', { headers: { ...bearer(token), Connection: 'close' } });
   while (api.store.watches.length === 0) await new Promise((resolve) => setTimeout(resolve, 5));
   api.store.watches[0]?.sink.live();
   return asked;
