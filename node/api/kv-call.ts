@@ -200,6 +200,8 @@ function isAppend(parameters: ReadonlyMap<string, string>): boolean {
 
 function releaseCall(head: RequestHead, key: Uint8Array, seconds: string): ReleaseCall {
   const delayMs = seconds === '' || seconds === '0' ? 0 : claimMs(seconds, 'release');
+  // A delay is stored as a claim, whose internal keys are longer than the key of the job.
+  if (delayMs > 0) checkMayEnd(key);
   const { precondition, idempotencyKey } = writeCall('put', head, key, '').operation;
   const [version] = precondition.versions ?? [];
   if (precondition.type !== 'ifMatch' || version === undefined || precondition.versions?.length !== 1)

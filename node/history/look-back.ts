@@ -119,12 +119,13 @@ class LookBack {
   }
 }
 
-/** One at most: an entry changes each key once. */
+/** Returns the change of a key in an entry, or the last one if the entry has several. */
 function changesIn(entry: Entry, { key, hasValues }: HistoryQuestion, epoch: number): PastChange[] {
   const text = keyText(key);
   if (entry.epoch !== epoch || (!hasSeveralChanges(entry) && keyText(entryKey(entry)) !== text)) return [];
   return entryChanges(entry)
     .filter((change) => keyText(change.key) === text)
+    .slice(-1)
     .map((change) => told(change, hasValues));
 }
 

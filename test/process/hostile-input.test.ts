@@ -183,3 +183,23 @@ it.each(['prefix=', 'key={t}a'])('a watch of %s with every field of its cursor r
   expect(fields.length).toBeGreaterThan(6);
   expect(await failures(cursors, (text) => poll(`${prefix}.${text}`))).toEqual([]);
 });
+
+it('rejects a transaction whose appends and reads together exceed the rows of a result', async () => {
+  const post = (reads: number) => {
+    const body = { do: [{ op: 'append', key: '{t}q/', value: 'v' }], read: Array(reads).fill('{t}none') };
+    return check('POST', '/v1/txn', JSON.stringify(body));
+  };
+  expect((await post(999)).status).toBe(200);
+  expect((await post(1_000)).status).toBe(400);
+});
+
+it.each([
+  [1_000, 200],
+  [1_001, 400],
+  [1_024, 400],
+])('a delayed release of an existing key of %i bytes returns %i', async (length, status) => {
+  const path = `/v1/kv?key=${'{t}r/'.padEnd(length, 'k')}`;
+  const { version } = JSON.parse((await check('PUT', path, 'v')).text) as { version: string };
+  const released = await check('POST', `${path}&release=5`, '', { 'If-Match': `"${version}"` });
+  expect(released.status).toBe(status);
+});

@@ -1,5 +1,6 @@
 /** What a transaction does to the jobs of a queue: appends one, hands one out, gives one back. */
 import type { EntryChange } from '../../protocol/entry-changes.js';
+import { keyText } from '../../protocol/entry.js';
 import { deadlineKey, dueKey, parseDeadline } from '../../protocol/expiry.js';
 import type { Row } from '../../protocol/operation.js';
 import { claimKey, claimName, jobKey } from '../../protocol/queue.js';
@@ -26,13 +27,21 @@ const noValue = new Uint8Array(0);
 /** Of jobs that are free again, in one entry; but one of them, however large it is. */
 const freedBytesMax = 1024 * 1024;
 
-/** Returns the changes that add a job behind job number `lastNumber`, the last of its queue. */
+/**
+ * Returns the changes that add a job behind job number `lastNumber`, the last of its queue.
+ *
+ * @param isTaken - Returns whether another operation of the transaction names a key. Job keys are
+ * predictable, and a log entry must change each key at most once.
+ */
 export function append(
   { key: queue, contentType, value }: TransactionOperation,
   lastNumber: number,
   { version }: Moment,
+  isTaken: (key: string) => boolean,
 ): JobChanges {
-  const key = jobKey(queue, version, lastNumber);
+  let key = jobKey(queue, version, lastNumber);
+  for (let last = Math.max(lastNumber, version.seq); isTaken(keyText(key)); last += 1)
+    key = jobKey(queue, version, last);
   return {
     changes: [{ kind: 'put', created: true, key, contentType, value }],
     row: { key, version, contentType: '', value: noValue },

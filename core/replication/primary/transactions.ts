@@ -55,7 +55,7 @@ export function evaluate(
   stored: StoredRows,
   moment: Moment,
 ): Evaluated {
-  const state = new CurrentState(replica, leader, stored);
+  const state = new CurrentState(replica, leader, stored, transaction.operations);
   const refused = (outcome: TransactionResult['outcome'], keys: readonly Uint8Array[]) => {
     const rows = state.rowsOf(keys) ?? [];
     return { changes: [], result: encodeResult({ outcome, numbers: [], rows }), needSeq: state.newestSeq };
@@ -145,7 +145,7 @@ function perform(
       return changes === null ? 'condition' : { changes };
     }
     case 'append':
-      return append(operation, state.lastJobNumber(key), moment);
+      return append(operation, state.lastJobNumber(key), moment, (job) => state.isNamed(job));
     case 'claim': {
       const job = state.freeJob(key);
       return job === null ? { changes: [] } : claim(job, by, state, moment);
@@ -236,12 +236,20 @@ class CurrentState {
   newestSeq = 0;
   /** Keys that were to end, and others are tied to them. */
   readonly owners: Owner[] = [];
+  private names: ReadonlySet<string> | undefined;
 
   constructor(
     private readonly replica: Replica,
     private readonly leader: Leader,
     private readonly stored: StoredRows,
+    private readonly operations: readonly TransactionOperation[] = [],
   ) {}
+
+  /** Returns whether an operation of the transaction names a key. */
+  isNamed(text: string): boolean {
+    this.names ??= new Set(this.operations.map(({ key }) => keyText(key)));
+    return this.names.has(text);
+  }
 
   of(key: Uint8Array): Row | null {
     const text = keyText(key);

@@ -36,6 +36,7 @@ export function parseTransaction(body: Uint8Array, limits: Limits): Transaction 
     reads: listIn(parts, 'read').map((key, at) => keyIn({ key }, `read ${at}`, keyBytesMost)),
   };
   checkKeys(transaction);
+  checkResultRows(transaction);
   return transaction;
 }
 
@@ -116,4 +117,11 @@ function checkKeys({ conditions, operations, reads }: Transaction): void {
     );
   if (new Set(operations.map(({ key }) => keyText(key))).size < operations.length)
     throw malformedBody('do', 'it names a key twice');
+}
+
+/** Checks that the result, which has one row per append and per read, can be encoded. */
+function checkResultRows({ operations, reads }: Transaction): void {
+  const rows = operations.filter(({ type }) => type === 'append').length + reads.length;
+  if (rows > transactionItemsMax)
+    throw malformedBody('the body', `it has ${rows} appends and reads, the limit is ${transactionItemsMax}`);
 }

@@ -5,6 +5,7 @@ import { encodeEntry, keyText } from '../../../core/protocol/entry.js';
 import type { Entry } from '../../../core/protocol/entry.js';
 import { deadlineKey, formatDeadline } from '../../../core/protocol/expiry.js';
 import type { Row, WriteOutcome } from '../../../core/protocol/operation.js';
+import { jobKey } from '../../../core/protocol/queue.js';
 import { decodeResult, encodeTransaction, transactionItemsMax } from '../../../core/protocol/transaction.js';
 import type { TransactionOperation } from '../../../core/protocol/transaction.js';
 import { evaluate, packed } from '../../../core/replication/primary/transactions.js';
@@ -66,6 +67,21 @@ it('reads no more than one answer can hold, also if a large value is asked for o
   };
   expect(outcomeOf(8)).toEqual(['done', 1]);
   expect(outcomeOf(transactionItemsMax)).toEqual(['tooLarge', 0]);
+});
+
+it('an append does not generate a key that its transaction also writes', () => {
+  const queue = Buffer.from('{q}/');
+  const puts = [0, 2].map(
+    (last) => ({ ...plain, type: 'put', key: jobKey(queue, { epoch: 1, seq: 2 }, last) }) as const,
+  );
+  const append = { ...plain, type: 'append', key: queue } as const;
+  for (const operations of [
+    [...puts, append],
+    [append, ...puts],
+  ]) {
+    const { changes } = evaluateOn(new Map(), operations, []);
+    expect(new Set(changes.map(({ key }) => keyText(key))).size).toBe(3);
+  }
 });
 
 it('a full disk keeps no key from ending, or from getting more time', () => {
