@@ -302,7 +302,7 @@ export class Connection {
   private reply(reply: Reply): void {
     this.request.record(reply);
     if (this.state === 'closed' || this.state === 'closing') return;
-    reply = this.context.waiting.admit(reply);
+    reply = this.context.waiting.admit(reply, this.request);
     this.body.release();
     const refusal = reply.source === undefined ? null : this.streamRefusal();
     if (refusal !== null) reply = errorReply(refusal);

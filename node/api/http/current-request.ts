@@ -11,6 +11,7 @@ import { errorReply, requestIdField } from '../../../platform/http/reply.js';
 import type { Reply } from '../../../platform/http/reply.js';
 import { NotProvedYet } from '../access/gate.js';
 import type { ClientMemory, KnownClient, Visit } from '../access/gate.js';
+import { mayWrite } from '../access/needs.js';
 import type { Call } from '../calls.js';
 import type { ServedRoute } from '../data-routes.js';
 import type { Client } from '../endpoint.js';
@@ -55,6 +56,11 @@ export class CurrentRequest implements Visit {
     this.isLoopback = isLoopback(socket);
     this.isSecure = socket instanceof TLSSocket;
     this.address = socket.remoteAddress ?? '';
+  }
+
+  /** Whether the request was accepted and can change data. */
+  get mayWrite(): boolean {
+    return this.call !== null && mayWrite(this.call);
   }
 
   /** Whatever it asks for. Throws `KvorumError` if it may not come in plain. */

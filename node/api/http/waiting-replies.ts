@@ -5,16 +5,25 @@ import type { Reply } from '../../../platform/http/reply.js';
 
 /** Smaller replies are given whatever waits: there are only so many connections. */
 const smallBytes = 16 * 1024;
+const droppedResponse =
+  'The request may have been applied, but its response was dropped because too many clients read slowly. ' +
+  'Retry with the same Idempotency-Key.';
 
 export class WaitingReplies {
   private bytes = 0;
 
   constructor(private readonly bytesMax: number) {}
 
-  /** What is to be answered. Large replies are those of reads alone, so nothing was applied. */
-  admit(reply: Reply): Reply {
+  /**
+   * Returns the response, or an error if there is no room to buffer it.
+   *
+   * @param request - The request that was performed. Claims, transactions and batches can both write and
+   * have a large response, so their error must not state that nothing was applied.
+   */
+  admit(reply: Reply, request: { readonly mayWrite: boolean }): Reply {
     const bodyBytes = reply.body.length;
     if (bodyBytes <= smallBytes || this.bytes + bodyBytes <= this.bytesMax) return reply;
+    if (request.mayWrite) return problemReply('outcome-unknown', droppedResponse);
     return problemReply('overloaded', 'Too many clients are slow to take their replies.');
   }
 

@@ -261,6 +261,19 @@ describe('slow clients', () => {
     while (!(await isServed())) await new Promise((resolve) => setTimeout(resolve, 5));
   });
 
+  it('are not told that nothing was applied when the response to a write cannot be buffered', async () => {
+    await api.stop();
+    api = await new RunningApi({}, { bounds: { waitingBytesMax: 1 } }).start();
+    await api.put('large', 'v'.repeat(20_000));
+    const post = async (operations: object[]) =>
+      (await api.fetch('/v1/batch', { method: 'POST', body: JSON.stringify(operations) })).json();
+    const read = { op: 'get', key: 'large' };
+    expect(await post([read])).toMatchObject({ status: 429, applied: 'nothing' });
+    const write = { op: 'put', key: 'written', value: 'v' };
+    expect(await post([write, read])).toMatchObject({ status: 504, applied: 'unknown' });
+    expect((await api.fetch('/v1/kv/written')).status).toBe(200);
+  });
+
   it('are cut off when they do not read', async () => {
     await api.stop();
     api = await new RunningApi({}, { bounds: { writeMs: 100 } }).start();
