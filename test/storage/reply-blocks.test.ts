@@ -2,6 +2,8 @@ import { describe, expect, it } from '@jest/globals';
 import Database from 'better-sqlite3';
 import { crc32 } from 'node:zlib';
 import type { Entry } from '../../core/protocol/entry.js';
+import { packChanges, resultBytesMax } from '../../core/protocol/entry-changes.js';
+import { messageBytesMax } from '../../core/protocol/message-fields.js';
 import { newestFormat, plainFormat } from '../../core/ring/ring-record.js';
 import { recordIdOf } from '../../node/idempotency-lookup.js';
 import { TableFile } from '../../node/storage/table/table-file.js';
@@ -57,6 +59,25 @@ describe('remembered replies in blocks', () => {
       kind: 'put',
       digest: 3,
     });
+  });
+
+  it('are split by size, so that large results can be copied to another worker', () => {
+    const table = open();
+    const change = { kind: 'put', created: true, key: Buffer.from('k'), contentType: '' } as const;
+    const value = packChanges([{ ...change, value: Buffer.alloc(0) }], Buffer.alloc(resultBytesMax, 'r'));
+    const count = messageBytesMax / resultBytesMax + 1;
+    const entries = Array.from({ length: count }, (_, at) =>
+      entry(5, at + 1, { kind: 'changes', key: 'k', value, idempotencyKey: `id-${at + 1}`, logTime: 5_000 }),
+    );
+    write(table, entries);
+    const view = table.openCopy(1);
+    for (let isLast = false; !isLast; ) {
+      const { rows, last } = view.read(1);
+      expect(rows.length).toBeLessThan(messageBytesMax);
+      isLast = last;
+    }
+    view.close();
+    expect(entries.map(({ seq }) => seqOf(table, `id-${seq}`))).toEqual(entries.map(({ seq }) => seq));
   });
 
   it('go on where rows of the earlier format end, and the newest reply to a key counts', () => {

@@ -27,8 +27,9 @@ type BlockFields = [
   result?: string,
 ];
 
-/** A copy is read by whole blocks: this many replies fit into a message beside a full chunk. */
+/** Limits of a block. A table copy sends whole blocks, so each must fit into a peer message. */
 const repliesPerBlock = 1_000;
+const resultBytesPerBlock = 1024 * 1024;
 
 export const replyBlocksSql = `
 CREATE TABLE reply_blocks (
@@ -113,8 +114,17 @@ export class ReplyBlocks {
 
   /** In the order of their positions, all newer than those there are. */
   add(partition: number, slot: number, replies: readonly Reply[]): void {
-    for (let at = 0; at < replies.length; at += repliesPerBlock)
-      this.addBlock(partition, slot, replies.slice(at, at + repliesPerBlock));
+    let block: Reply[] = [];
+    let resultBytes = 0;
+    for (const reply of replies) {
+      block.push(reply);
+      resultBytes += reply.result?.length ?? 0;
+      if (block.length < repliesPerBlock && resultBytes < resultBytesPerBlock) continue;
+      this.addBlock(partition, slot, block);
+      block = [];
+      resultBytes = 0;
+    }
+    this.addBlock(partition, slot, block);
   }
 
   private addBlock(partition: number, slot: number, replies: readonly Reply[]): void {
