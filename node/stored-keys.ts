@@ -2,6 +2,7 @@
  * What this worker's store holds for a key. The machine is asked first, which often knows it from memory: to
  * look a key up in the table costs more than all else that a primary does for an operation.
  */
+import { valueBytesMost } from '../core/limits.js';
 import type { Operation, ReadOperation, Row, Version, WriteOperation } from '../core/protocol/operation.js';
 import { keyText } from '../core/protocol/entry.js';
 import { deadlineKey, isHidden } from '../core/protocol/expiry.js';
@@ -14,6 +15,8 @@ import type { ReplicaMachine } from '../core/replication/replica-machine.js';
 import type { Table } from './ports.js';
 import { StoredQueues } from './stored-queues.js';
 
+/** Limit for the stored values that one client transaction loads, all in one event loop iteration. */
+const loadedBytesMax = 128 * 1024 * 1024;
 const noValue = new Uint8Array(0);
 /** Stands for any version where only a row's existence matters. */
 const someVersion: Version = { epoch: 0, seq: 0 };
@@ -52,6 +55,20 @@ export class StoredKeys {
     if (found !== 'corrupt') return found ? someVersion : null;
     this.foundCorruption(partition);
     return found;
+  }
+
+  /** Returns whether the values that a transaction checks, reads or increments are too large to load. */
+  isTooLarge(partition: number, operation: WriteOperation): boolean {
+    const { conditions = [], operations = [], reads = [] } = transactionOf(operation) ?? {};
+    // Only expiry uses `close`. It cannot split a rejected transaction, and bounds the number of keys itself.
+    if (operations.some(({ type }) => type === 'close')) return false;
+    const increments = operations.filter(({ type }) => type === 'increment');
+    const keys = [...conditions, ...increments].map(({ key }) => key).concat(reads);
+    if (keys.length * valueBytesMost <= loadedBytesMax) return false;
+    let bytes = 0;
+    for (const key of new Map(keys.map((each) => [keyText(each), each])).values())
+      bytes += this.table.valueBytes(partition, key);
+    return bytes > loadedBytesMax;
   }
 
   /**

@@ -18,6 +18,7 @@ import type { PastOutcome, PastRead } from '../core/protocol/history.js';
 import type { RangeOutcome, RangeRead } from '../core/protocol/range-read.js';
 import { putAsideTotals } from '../core/protocol/put-aside.js';
 import type { PutAsideTotals } from '../core/protocol/put-aside.js';
+import { encodeResult } from '../core/protocol/transaction.js';
 import type { RingRecord, WorkerId } from '../core/ring/ring-record.js';
 import type { Instant } from '../core/replication/state/context.js';
 import type { DiskSpace } from '../core/replication/state/disk-pressure.js';
@@ -38,6 +39,15 @@ import { TurnBudget } from './turn-budget.js';
 
 /** Of large values that one turn of the event loop reads. */
 const largeBytesPerTurn = 512 * 1024;
+
+const tooLarge: WriteOutcome = {
+  type: 'unchanged',
+  result: encodeResult({ outcome: 'tooLarge', numbers: [], rows: [] }),
+};
+const tooLargeToReplay: WriteOutcome = {
+  type: 'unknown',
+  reason: 'the idempotency key was used before, and the values that the transaction needs are too large',
+};
 
 export class Worker implements WorkerInbox, LocalReplicas {
   private readonly machine: ReplicaMachine;
@@ -197,11 +207,13 @@ export class Worker implements WorkerInbox, LocalReplicas {
     operation: WriteOperation,
     done: (outcome: WriteOutcome) => void,
   ): void {
+    const idempotency = lookUpIdempotency(this.options.table, partition, operation);
+    if (this.stored.isTooLarge(partition, operation))
+      return done(idempotency?.reply ? tooLargeToReplay : tooLarge);
     const rows = this.stored.rowsOf(partition, operation);
     if (rows === 'corrupt') return done(corrupt);
     if (rows === null) return done(malformed);
     if (rows === 'long') return done(longQueue);
-    const idempotency = lookUpIdempotency(this.options.table, partition, operation);
     const stored = { version: null, idempotency, rows };
     this.run(this.machine.write(this.instant(), partition, epoch, operation, stored, done));
   }
