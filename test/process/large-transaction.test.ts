@@ -30,7 +30,8 @@ it('rejects conditions on more than 128 MiB of stored values', async () => {
   const value = 'v'.repeat(1024 * 1024);
   const keys = Array.from({ length: 129 }, (_, index) => `{t}${index}`);
   const busy = [429, 503, 504];
-  for (const key of keys) expect(await statusAfter(busy, 'PUT', `/v1/kv?key=${key}`, value)).toBeLessThan(300);
+  for (const key of keys)
+    expect(await statusAfter(busy, 'PUT', `/v1/kv?key=${key}`, value)).toBeLessThan(300);
   const check = (checked: string[]) => JSON.stringify({ if: checked.map((key) => ({ key, exists: true })) });
   // The latest values count only once they have moved from the log to the table.
   expect(await statusAfter([200, ...busy], 'POST', '/v1/txn', check(keys))).toBe(413);

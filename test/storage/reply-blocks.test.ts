@@ -71,7 +71,7 @@ describe('remembered replies in blocks', () => {
     );
     write(table, entries);
     const view = table.openCopy(1);
-    for (let isLast = false; !isLast; ) {
+    for (let isLast = false; !isLast;) {
       const { rows, last } = view.read(1);
       expect(rows.length).toBeLessThan(messageBytesMax);
       isLast = last;

@@ -15,7 +15,7 @@ export class WaitingReplies {
   constructor(private readonly bytesMax: number) {}
 
   /**
-   * Returns the response, or an error if there is no room to buffer it.
+   * Returns the response, or an error if the response buffers are full.
    *
    * @param request - The request that was performed. Claims, transactions and batches can both write and
    * have a large response, so their error must not state that nothing was applied.
