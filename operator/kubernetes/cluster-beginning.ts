@@ -39,11 +39,14 @@ export class ClusterBeginning {
     const { ring } = names;
     const path = objectPath('configmaps', this.namespace, ring);
     const reply = await this.transport.request({ method: 'GET', path });
-    // Neither an unrelated pod nor one of an uninstalled release may make a new cluster unauthenticated.
-    const hasWorkers = pods.some((pod) => !isTerminating(pod) && ordinalOf(names, nameOf(pod)) !== null);
-    const isNew = isNotFound(reply, ring) && statefulSet === null && !hasWorkers;
     if (reply.type !== 'done' && !isNotFound(reply, ring)) return null;
     const found = reply.type === 'done' ? [reply.body as ApiObject] : [];
+    // Neither an unrelated object nor one of an uninstalled release may make a new cluster unauthenticated.
+    const hasRing = found.some(({ metadata }) =>
+      metadata?.ownerReferences?.some((owner) => owner.uid === uid),
+    );
+    const hasWorkers = pods.some((pod) => !isTerminating(pod) && ordinalOf(names, nameOf(pod)) !== null);
+    const isNew = !hasRing && statefulSet === null && !hasWorkers;
     const isClosed = isNew || [...found, statefulSet?.spec?.template, ...pods].some(saysClosed);
     this.known = { uid, isClosed };
     return isClosed;

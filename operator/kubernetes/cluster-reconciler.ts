@@ -228,15 +228,13 @@ export class ClusterReconciler {
 
   private reportSuspension(): void {
     const { source, events, warn } = this.options;
-    const reason = source.markerProblem;
+    const { readProblem, markerProblem } = source;
+    const reason = readProblem === '' ? markerProblem : readProblem;
     if (reason !== '' && !this.wasSuspended) {
       const text = 'Reconciliation and status updates are suspended; failover continues';
-      warn('reconciliation is suspended because the status cannot be written', { reason });
-      events.tell(
-        'Warning',
-        'Suspended',
-        `${text}. If the CRD is outdated, run: ${upgradeCommand} (${reason})`,
-      );
+      const remedy = readProblem === '' ? `. If the CRD is outdated, run: ${upgradeCommand}` : '';
+      warn('reconciliation is suspended', { reason });
+      events.tell('Warning', 'Suspended', `${text}${remedy} (${reason})`);
     }
     this.wasSuspended = reason !== '';
   }

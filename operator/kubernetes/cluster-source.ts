@@ -38,7 +38,7 @@ export interface ClusterSourceOptions {
 export interface SourcedCluster {
   /** The cached object, with the effective spec and its generation. */
   object: ApiObject;
-  /** The object was served by an outdated CRD. Do not reconcile the spec or write the status. */
+  /** The CRD is outdated or the record is unreadable. Do not reconcile the spec or write the status. */
   isSuspended: boolean;
   /** False if the spec may lack fields and there is no record to supply them. */
   isComplete: boolean;
@@ -62,6 +62,8 @@ export class ClusterSource {
   recordProblem = '';
   /** The API server's reason for rejecting the marker; '' if it was accepted. */
   markerProblem = '';
+  /** Why the record cannot be read; '' if it can. */
+  readProblem = '';
   private record = emptyRecord;
   private latest: ApiObject | null = null;
   private readAt = -Infinity;
@@ -87,7 +89,7 @@ export class ClusterSource {
     const metadata = { ...cached.metadata, generation: latest.metadata?.generation ?? 0 };
     return {
       object: { ...cached, metadata, spec: effectiveSpec(record, latest) } as ApiObject,
-      isSuspended: !hasMarker(latest, revision) || !hasMarker(cached, revision),
+      isSuspended: this.readProblem !== '' || !hasMarker(latest, revision) || !hasMarker(cached, revision),
       isComplete: record.uid === uidOf(latest),
       lastEntry: { auth: record.auth, tls: record.tls },
       retainedFields: Object.keys(record.retained).sort(),
@@ -105,8 +107,13 @@ export class ClusterSource {
     const path = objectPath('kvorumclusters', namespace, cluster);
     const reply = await transport.request({ method: 'GET', path });
     if (reply.type !== 'done') return;
+    if ('problem' in stored) {
+      this.useWithoutRecord(reply.body as ApiObject, stored.problem);
+      return;
+    }
     const object = await this.mark(reply.body as ApiObject, stored);
     if (object === null) return;
+    this.readProblem = '';
     this.readAt = timers.now();
     // Restoring the CRD changes no resource version, so the watch would keep its pruned copy.
     if (hasMarker(object, revision) && !hasMarker(cached, revision)) watch.relist();
@@ -121,10 +128,18 @@ export class ClusterSource {
     const { cluster, revision } = this.options;
     const body = {
       metadata: { resourceVersion: metadata?.resourceVersion ?? '' },
-      status: { ...status, ...schemaMarker(revision) },
+      status: { ...status, ...schemaMarker(revision, this.record) },
     };
     // An outdated CRD does not define the marker, so strict validation rejects the request.
     return patchStatus(this.options, 'kvorumclusters', cluster, body, { fieldValidation: 'Strict' });
+  }
+
+  /** Lets failover continue. Starts no record in memory, because the stored one may have stricter modes. */
+  private useWithoutRecord(object: ApiObject, problem: string): void {
+    const isKnown = this.record.uid === uidOf(object);
+    this.record = isKnown ? updateRecord(this.record, object, this.options.revision) : emptyRecord;
+    [this.latest, this.readProblem] = [object, problem];
+    this.options.refreshed();
   }
 
   private isFresh(cached: ApiObject): boolean {
@@ -176,11 +191,14 @@ export class ClusterSource {
     return namesOf(this.options.cluster).specRecord;
   }
 
-  private async load(): Promise<Stored | null> {
+  /** Returns null after a transient failure. */
+  private async load(): Promise<Stored | { problem: string } | null> {
     const { transport, namespace } = this.options;
     const path = objectPath('configmaps', namespace, this.name);
     const reply = await transport.request({ method: 'GET', path });
     if (isNotFound(reply, this.name)) return { resourceVersion: null, record: null };
+    if (isPermanentFailure(reply))
+      return { problem: `ConfigMap ${this.name} cannot be read: ${explain(reply)}` };
     if (reply.type !== 'done') return null;
     const { metadata, data } = reply.body as ConfigMap;
     return {

@@ -5,8 +5,8 @@ kind: CustomResourceDefinition
 metadata:
   name: kvorumclusters.kvorum.dev
   annotations:
-    kvorum.dev/schema-revision: '1'
-    kvorum.dev/schema-digest: '563a572e78504ae0'
+    kvorum.dev/schema-revision: '2'
+    kvorum.dev/schema-digest: 'dc402324bc4d20b7'
   labels:
     app.kubernetes.io/name: kvorum
     app.kubernetes.io/component: definition
@@ -62,7 +62,7 @@ spec:
           jsonPath: .metadata.creationTimestamp
       schema:
         openAPIV3Schema:
-          title: KvorumCluster, schema revision 1
+          title: KvorumCluster, schema revision 2
           type: object
           description: A Kvorum cluster; a fault-tolerant key-value store whose workers, volumes and repairs the operator looks after.
           required: [spec]
@@ -538,7 +538,9 @@ spec:
                   type: object
                   description: Markers by which the operator detects that an older CRD has pruned this object.
                   properties:
+                    pruned: { type: boolean }
                     revision1: { type: boolean }
+                    revision2: { type: boolean }
                 observedGeneration:
                   type: integer
                   format: int64

@@ -24,10 +24,10 @@ const strings: Rule = {
   accepts: (value) => Array.isArray(value) && value.every(isString),
 };
 
-/** Matches the durations of `spec.backup.log`. */
-export const logDurationPattern = /^\d{1,8}[smhd]$/;
+/** Matches the durations of `spec.backup.log` whose milliseconds are a safe integer. */
+export const logDurationPattern = /^(\d{1,12}s|\d{1,11}m|\d{1,9}h|\d{1,8}d)$/;
 const duration: Rule = {
-  expected: 'a duration such as 60s, with at most 8 digits',
+  expected: 'a duration such as 60s, and less than 100000000d',
   accepts: (value) => isString(value) && logDurationPattern.test(value),
 };
 

@@ -7,6 +7,8 @@
  * pruned whenever spec fields are, so an object that has it is complete.
  *
  * The record holds the last complete spec. It supplies the fields that an object without the marker lacks.
+ * Its ConfigMap may be writable by users who cannot write the KvorumCluster, so the record adds fields to an
+ * object with the marker only if `status.schema.pruned` confirms that some were lost.
  */
 import { uidOf } from '../api/api-objects.js';
 import type { ApiObject } from '../api/api-objects.js';
@@ -31,16 +33,38 @@ export const emptyRecord: SpecRecord = {
   ...{ spec: {}, retained: {}, auth: null, tls: null },
 };
 
-/** These fields permit something unsafe, so their absence is always accepted. */
-const neverRetained = new Set(['plainStreams', 'acceptLoss']);
+/** Optional fields whose absence is always accepted. */
+const neverRetained = new Set([
+  // These permit something unsafe.
+  ...['plainStreams', 'acceptLoss'],
+  // Every released CRD defines these, so only a user can have removed them.
+  ...['replicationFactor', 'image', 'imagePullSecrets', 'storage.className'],
+  ...['resources', 'resources.requests', 'resources.limits'],
+  ...['pod', 'pod.annotations', 'pod.labels', 'pod.nodeSelector'],
+  ...['pod.priorityClassName', 'pod.tolerations', 'pod.affinity'],
+]);
 
-/** Returns the part of a status that marks an object as complete under `revision`. */
-export function schemaMarker(revision: number): { schema: Record<string, true> } {
-  return { schema: { [`revision${revision}`]: true } };
+/** Returns the part of a status that marks an object as checked against `record` under `revision`. */
+export function schemaMarker(revision: number, record: SpecRecord): { schema: Record<string, boolean> } {
+  return { schema: { [`revision${revision}`]: true, pruned: Object.keys(record.retained).length > 0 } };
 }
 
 export function hasMarker(object: ApiObject, revision: number): boolean {
-  return fieldsOf(fieldsOf(fieldsOf(object).status).schema)[`revision${revision}`] === true;
+  return fieldsOf(statusOf(object).schema)[`revision${revision}`] === true;
+}
+
+function statusOf(object: ApiObject): Fields {
+  return fieldsOf(fieldsOf(object).status);
+}
+
+/** Returns the recorded values, by path, that pruning may have removed from `object`. */
+function possiblyPruned(record: SpecRecord, object: ApiObject, revision: number): Fields {
+  const { schema, observedGeneration } = statusOf(object);
+  if (hasMarker(object, revision) || hasMarker(object, record.revision))
+    return fieldsOf(schema).pruned === true ? record.retained : {};
+  // After a rollback, an operator that keeps no record has put a later spec into effect.
+  const isSuperseded = typeof observedGeneration === 'number' && observedGeneration > record.generation;
+  return { ...record.retained, ...(isSuperseded ? {} : missingFields(record.spec, specOf(object))) };
 }
 
 /**
@@ -54,9 +78,8 @@ export function updateRecord(previous: SpecRecord, object: ApiObject, revision: 
   // The modes outlive the object: its workers and data can, too.
   const modes = { auth: explicit.auth ?? previous.auth, tls: explicit.tls ?? previous.tls };
   const record = previous.uid === uidOf(object) ? previous : emptyRecord;
-  const pruned = hasMarker(object, record.revision) ? {} : missingFields(record.spec, spec);
   const retained = Object.fromEntries(
-    Object.entries({ ...record.retained, ...pruned }).filter(([path]) => isMissing(spec, path)),
+    Object.entries(possiblyPruned(record, object, revision)).filter(([path]) => isMissing(spec, path)),
   );
   if (!hasMarker(object, revision)) return { ...record, retained, ...modes };
   const generation = object.metadata?.generation ?? 0;

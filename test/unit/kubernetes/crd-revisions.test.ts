@@ -20,5 +20,5 @@ it('the KvorumCluster CRD defines the marker of every revision, so that older op
   const { kvorumclusters } = definitions;
   const markers = schemaOf(kvorumclusters).properties?.status?.properties?.schema?.properties ?? {};
   const expected = Array.from({ length: revisionOf(kvorumclusters) }, (_, index) => `revision${index + 1}`);
-  expect(Object.keys(markers)).toEqual(expected);
+  expect(Object.keys(markers)).toEqual(['pruned', ...expected]);
 });
