@@ -1,7 +1,7 @@
 /**
  * A backup target written by a real cluster, with two backups and a log, for tests that damage copies of it.
  */
-import { cpSync, mkdtempSync, readdirSync, readFileSync } from 'node:fs';
+import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import path from 'node:path';
 import { parseLogMark } from '../../core/backup/log-mark.js';
 import { listBackups } from '../../node/backup/backup-reader.js';
@@ -86,6 +86,8 @@ async function backUp(cluster: ProcessCluster): Promise<void> {
 
 export async function recordArchive(folder: string, ...options: string[]): Promise<RecordedArchive> {
   const cluster = await startArchiving(folder, ...options);
+  const target = new FolderTarget(folder);
+  const [base] = await listBackups(target);
   const step = async (changes: Record<string, string | null>) => {
     for (const [key, value] of Object.entries(changes)) await write(cluster, key, value);
     await archived(cluster);
@@ -100,6 +102,9 @@ export async function recordArchive(folder: string, ...options: string[]): Promi
   } finally {
     await cluster.stop();
   }
+  // Depending on timing, the schedule takes another backup at startup.
+  for (const backup of (await listBackups(target)).slice(1))
+    if (backup.folder !== base?.folder) rmSync(path.join(folder, backup.folder), { recursive: true });
   return describeArchive(folder);
 }
 
