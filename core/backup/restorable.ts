@@ -78,23 +78,22 @@ export function restorableRanges(
   return [...ranges, ...alone].sort((a, b) => a.toMs - b.toMs);
 }
 
-/** Null if it cannot be restored. */
+/** Returns the last recovery point up to `atMs`, or null if that time is outside all recovery ranges. */
 export function instantAt(
   backups: readonly StoredBackup[],
   stretches: readonly LogStretch[],
   atMs: number,
 ): Instant | null {
-  const isWithin = ({ fromMs, toMs }: RestorableRange) => fromMs <= atMs && atMs <= toMs;
-  const around = stretches.find((stretch) => {
+  // A backup can lead to several log ranges, for example if the cluster was idle when the log restarted.
+  const candidates = stretches.flatMap((stretch) => {
     const range = rangeOf(stretch, backups);
-    return range !== null && isWithin(range);
+    const base = basesOf(stretch, backups).find((backup) => instantOf(backup) <= atMs);
+    if (range === null || base === undefined) return [];
+    const mark = stretch.marks.findLast(({ wallMs }) => wallMs <= atMs);
+    return { instant: broughtTo(base, mark), isInRange: atMs <= range.toMs };
   });
-  const bases = around === undefined ? [] : basesOf(around, backups);
-  const base = bases.find((backup) => instantOf(backup) <= atMs);
-  if (around !== undefined && base !== undefined) {
-    const mark = around.marks.findLast(({ wallMs }) => wallMs <= atMs);
-    return broughtTo(base, mark);
-  }
+  const [latest] = candidates.sort((a, b) => b.instant.wallMs - a.instant.wallMs);
+  if (latest !== undefined && candidates.some(({ isInRange }) => isInRange)) return latest.instant;
   const exact = backups.find((backup) => backup.manifest.outcome === 'good' && instantOf(backup) === atMs);
   return exact === undefined ? null : broughtTo(exact, undefined);
 }

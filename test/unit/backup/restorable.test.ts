@@ -64,6 +64,12 @@ describe('what can be restored', () => {
     for (const outside of [11, 22, 30, 51]) expect(at(outside)).toBeNull();
   });
 
+  it('uses the earlier log range if the backup also leads to a later one', () => {
+    const overlapping = [stretch(5, 35, 40), stretch(5, 10, 15, 20)];
+    const at = (wallMs: number) => instantAt([backup(12)], overlapping, wallMs)?.mark?.wallMs;
+    expect([17, 20, 30, 35].map(at)).toEqual([15, 20, 20, 35]);
+  });
+
   it('goes on from the newest backup as far as the log leads', () => {
     const newest = newestAfter(backup(45), stretches);
     expect(newest).toMatchObject({ wallMs: 50, mark: { wallMs: 50 } });
