@@ -166,7 +166,7 @@ export function choosePoint(
   const before = lastBefore(backups, stretches, at);
   const skipped =
     (named === undefined ? skippedBackup(timelines, before, at) : null) ??
-    (usesLog(wanted) ? skippedMark(timelines, before, at) : null);
+    (usesLog(wanted) ? skippedMark(timelines, stretches, before, at) : null);
   const isExact = at < Infinity && !isPrefixRestore;
   const instant = isExact ? instantAt(backups, stretches, at) : before;
   if (instant !== null) return skipped === null ? supported(instant) : damage(skipped);
@@ -209,15 +209,24 @@ function skippedBackup(timelines: readonly Timeline[], instant: Instant | null, 
 }
 
 /** Describes a mark that was written between `instant` and `atMs` and cannot be used, if there is one. */
-function skippedMark(timelines: readonly Timeline[], instant: Instant | null, atMs: number): string | null {
+function skippedMark(
+  timelines: readonly Timeline[],
+  stretches: readonly LogStretch[],
+  instant: Instant | null,
+  atMs: number,
+): string | null {
   const reachedMs = instant?.wallMs ?? -Infinity;
   if (reachedMs === atMs) return null;
   for (const { marks } of timelines) {
     const index = marks.findLastIndex(({ wallMs }) => wallMs <= atMs);
     const [mark, next] = [marks[index], marks[index + 1]];
     if (mark === undefined) continue;
-    if (mark.wallMs > reachedMs)
-      return `The mark ${mark.name} is missing, is corrupt, or cannot be reached from a backup.`;
+    if (mark.wallMs > reachedMs) {
+      const isInRange = stretches.some((range) => range.marks.some(({ name }) => name === mark.name));
+      return isInRange
+        ? `The mark ${mark.name} has no base backup: the backup has not finished, or is lost.`
+        : `The mark ${mark.name} is missing or corrupt.`;
+    }
     if (next !== undefined && next.number > mark.number + 1)
       return `The mark that follows ${mark.name} is missing.`;
   }

@@ -124,3 +124,11 @@ export function missingPartitions({ partitionCount, partitions }: Manifest): num
     (partition) => !there.has(partition),
   );
 }
+
+/** Returns the warning for a full restore of a backup that lacks partitions, or null if it has all. */
+export function missingPartitionsWarning(manifest: Manifest): string | null {
+  const missing = missingPartitions(manifest);
+  if (missing.length === 0) return null;
+  const share = `${missing.length} of ${manifest.partitionCount} partitions`;
+  return `backup ${manifest.id} is partial: ${share} are missing and will be empty: ${missing.join(' ')}`;
+}

@@ -11,7 +11,7 @@ import type { Timeline } from '../../core/backup/timelines.js';
 import { BackupCatalog, RefusedSelection } from './backup-catalog.js';
 import { isEncrypted } from './data-files.js';
 import { DamagedBackup } from './fetched-files.js';
-import { marksBackwards } from './log-marks.js';
+import { findMarks, marksBackwards } from './log-marks.js';
 import { StoreAt } from './store-at.js';
 import type { Target } from './target.js';
 
@@ -49,9 +49,34 @@ export interface VerifyReport {
   unchecked: number;
 }
 
-/** Verifies the recovery point that a restore with the same options selects. @throws TargetFailure */
+const attemptsMax = 3;
+
+/**
+ * Verifies the recovery point that a restore with the same options selects. A failed verification of all
+ * points is repeated if retention has pruned the log in the meantime.
+ *
+ * @throws TargetFailure
+ */
 export async function verifyTarget(target: Target, options: VerifyOptions): Promise<VerifyReport> {
-  const catalog = await BackupCatalog.open(target);
+  for (let attempt = 1; ; attempt += 1) {
+    const catalog = await BackupCatalog.open(target);
+    const report = await verifyCatalog(catalog, options);
+    const mayRepeat = options.all && report.problems.length > 0 && attempt < attemptsMax;
+    if (!mayRepeat || !(await wasPruned(catalog))) return report;
+  }
+}
+
+/** Returns whether the oldest mark of a timeline has been deleted since the target was listed. */
+async function wasPruned({ target, timelines }: BackupCatalog): Promise<boolean> {
+  for (const { folder, marks } of timelines) {
+    if (marks.length === 0) continue;
+    const [oldest] = await findMarks(target, folder);
+    if (oldest !== undefined && oldest.name !== marks[0]?.name) return true;
+  }
+  return false;
+}
+
+async function verifyCatalog(catalog: BackupCatalog, options: VerifyOptions): Promise<VerifyReport> {
   const verification = new Verification(catalog, options);
   const clusters = clustersOf(catalog.timelines);
   const isEveryCluster = options.all && options.store === '' && options.backup === '' && clusters.length > 1;
@@ -100,7 +125,9 @@ class Verification {
     let selected: Instant | null = null;
     await this.recording(async () => {
       await this.catalog.selectIntact(wanted, async (instant) => {
+        const { id, outcome } = instant.backup.manifest;
         if (await this.verify(instant)) selected = instant;
+        if (outcome === 'partial') this.problem(`Backup ${id} is partial.`);
       });
     });
     return selected;
@@ -119,6 +146,8 @@ class Verification {
         const alone = instantOfBackup(backup);
         const instant = lastBefore([backup], stretches, limitMs) ?? alone;
         if (backup.manifest.outcome === 'good') limitMs = alone.wallMs - 1;
+        else
+          this.report.warnings.push(`backup ${backup.manifest.id} is partial and is restored only by name`);
         await this.recording(async () => {
           if (await this.verify(instant)) passed.push(instant);
         });
@@ -136,7 +165,6 @@ class Verification {
     this.results.set(key, false);
     const verified = await verifyBackup(this.catalog, instant, this.options.workFolder);
     this.options.onVerified?.(verified);
-    if (verified.outcome !== 'good') this.problem(`Backup ${verified.id} is partial.`);
     this.results.set(key, verified.outcome === 'good');
     return verified.outcome === 'good';
   }

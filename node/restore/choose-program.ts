@@ -5,6 +5,7 @@
  *
  * Exits with 0 and describes the point, or with 1 and an error message.
  */
+import { missingPartitionsWarning } from '../../core/backup/manifest.js';
 import { parseWanted } from '../../core/backup/wanted-restore.js';
 import { BackupCatalog, timeText } from '../backup/backup-catalog.js';
 import { openTarget } from '../backup/open-target.js';
@@ -18,6 +19,8 @@ try {
     await catalog.checkKeys(point);
     await catalog.checkFiles(point);
   });
+  const missing = missingPartitionsWarning(backup.manifest);
+  if (missing !== null) process.stderr.write(`kvorum-restore: warning: ${missing}\n`);
   const { clusterId, id, mark: own } = backup.manifest;
   const instant = own === null ? 'of no one instant' : `as it was at ${timeText(wallMs)}`;
   const log = mark === null ? '' : ' and the log after it';

@@ -7,6 +7,7 @@ import path from 'node:path';
 import { formatInstant } from '../../core/backup/restorable.js';
 import { parseWanted } from '../../core/backup/wanted-restore.js';
 import type { WantedRestore } from '../../core/backup/wanted-restore.js';
+import { missingPartitions, missingPartitionsWarning } from '../../core/backup/manifest.js';
 import type { Manifest } from '../../core/backup/manifest.js';
 import type { FoundBackup, RestoreOrder } from '../../core/backup/restore-message.js';
 import type { RememberedLimits } from '../../core/replication/state/log-time.js';
@@ -18,6 +19,7 @@ import { StoreAt } from '../backup/store-at.js';
 import type { Target } from '../backup/target.js';
 import { describeError } from '../storage/storage-error.js';
 import { makeStore } from './make-store.js';
+import type { RestoredPartition } from './make-store.js';
 import { RestoredStore } from './restored-store.js';
 
 export interface LoaderTask {
@@ -70,11 +72,13 @@ async function load(target: Target, order: RestoreOrder, task: LoaderTask): Prom
     const found = foundBackup(order.folder, manifest, { instantMs, highestEpoch });
     await tell({ type: 'found', found });
     store.begin({ wanted: text, order, found });
+    const warning = missingPartitionsWarning(manifest);
+    if (warning !== null) process.stderr.write(`kvorum: warning: ${warning}\n`);
     const { folder } = store;
     const making = { folder, clusterId, newStoreId: randomId(), limits, order };
     const storeId = await makeStore(
       making,
-      (partition) => source.partition(partition),
+      (partition) => readPartition(source, partition),
       (count) => void tell({ type: 'loaded', count }),
     );
     store.complete(storeId);
@@ -82,6 +86,14 @@ async function load(target: Target, order: RestoreOrder, task: LoaderTask): Prom
   } finally {
     await source.close();
   }
+}
+
+/** Returns an empty partition in place of one that a partial backup lacks. */
+async function readPartition(source: StoreAt, partition: number): Promise<RestoredPartition> {
+  const { manifest } = source;
+  if (manifest.outcome === 'good' || !missingPartitions(manifest).includes(partition))
+    return source.partition(partition);
+  return { partition, seq: 0, logTime: 0, rows: () => [], replies: () => [], close: () => undefined };
 }
 
 /** Selects the recovery point. Its data files are checked while they are loaded. */

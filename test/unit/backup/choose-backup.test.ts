@@ -169,9 +169,7 @@ describe('selection among timelines', () => {
   });
 
   it('does not fall back to the previous timeline if the newest has no usable backup', () => {
-    expect(chosen({ 'shop/a': production, 'shop/b': { marks: [50] } })).toContain(
-      'cannot be reached from a backup',
-    );
+    expect(chosen({ 'shop/a': production, 'shop/b': { marks: [50] } })).toContain('has no base backup');
     expect(chosen({ 'shop/a': production, 'shop/b': { unreadable: [50] } })).toBe('50 is corrupt');
   });
 });
