@@ -121,6 +121,8 @@ class SeedRun {
       if (left >= 0) return `hidden names are left in partition ${left}`;
       return world.together.lockLeft((partition, key) => rowsOf(partition).some((rows) => rows.has(key)));
     });
+    // A clock checkpoint can still be in flight, and it leaves no row that the previous wait would see.
+    this.awaitWhole('the last checkpoint', healBoundMs);
     this.checker();
   }
 
