@@ -56,7 +56,11 @@ export class ObjectRounds<Kind extends Resource> {
   stop(): void {
     this.isActive = false;
     this.cancel();
-    for (const watch of this.watches.values()) watch.stop();
+    for (const watch of this.watches.values()) {
+      watch.stop();
+      // In a later term, this cache would make retention delete backups and make finished restores run again.
+      watch.invalidate();
+    }
   }
 
   private later(): void {

@@ -70,6 +70,11 @@ export class ListWatch<T extends ApiObject> {
     void this.list();
   }
 
+  /** Treats the cache as not listed until the next list arrives. */
+  invalidate(): void {
+    this.listed = false;
+  }
+
   /** Replaces the cache by a new list, unless one is being requested. The cache stays readable meanwhile. */
   relist(): void {
     if (!this.isListing) this.restart();

@@ -9,6 +9,7 @@ import type { BackupStatus } from '../../../operator/kubernetes/backups/backup-o
 import { BackupMeasurements } from '../../../operator/metrics/backup-measurements.js';
 import { FakeApiServer } from '../../support/fake-api/fake-api-server.js';
 import { MemoryTransport } from '../../support/fake-api/memory-transport.js';
+import type { TransportFaults } from '../../support/fake-api/memory-transport.js';
 import { EventQueue } from './virtual-time.js';
 
 const startOfTime = Date.parse('2026-01-01T00:00:00Z');
@@ -74,9 +75,9 @@ beforeEach(() => {
   measured = new BackupMeasurements();
 });
 
-function startKeeper(made: BackupsAtHand = backups): BackupKeeper {
+function startKeeper(made: BackupsAtHand = backups, faults: TransportFaults = {}): BackupKeeper {
   const keeper = new BackupKeeper({
-    transport: new MemoryTransport(api, time, {}),
+    transport: new MemoryTransport(api, time, faults),
     timers: {
       now: () => time.now(),
       wall: () => startOfTime + time.now(),
@@ -216,6 +217,24 @@ describe('KvorumBackupSchedule', () => {
     await time.run(60_000);
     expect(backups.surveys).toMatchObject([null, { hourly: 24, weekly: 3, monthly: 12 }]);
     expect(measured.dueMs()).toBe(startOfTime + 1.1 * hourMs);
+  });
+
+  it('applies no retention from the objects that it cached in an earlier term', async () => {
+    create('KvorumBackupSchedule', 'nightly', { schedule: '0 3 * * *', keep: { daily: 2 } });
+    create('KvorumBackup', 'first', {});
+    let canList = true;
+    const keeper = startKeeper(backups, { forbidden: ({ method }) => method === 'GET' && !canList });
+    await reached(() => statusOf('first')?.phase === 'Running');
+    backups.end('Good');
+    await reached(() => backups.surveys.length === 2);
+    keeper.stop();
+    create('KvorumBackupSchedule', 'monthly', { schedule: '0 3 1 * *', keep: { monthly: 12 } });
+    canList = false;
+    keeper.start();
+    await time.run(10_000);
+    canList = true;
+    await reached(() => backups.surveys.length > 2);
+    expect(backups.surveys.slice(2)).toMatchObject([{ daily: 2, monthly: 12 }]);
   });
 
   it('retries a failed survey', async () => {

@@ -45,7 +45,8 @@ const timers = () => ({
 /** An operator that has just become the active one. */
 class Operator {
   readonly restores: KeyRestores;
-  private readonly keeper: RestoreKeeper;
+  readonly transport = new MemoryTransport(api, time, {});
+  readonly keeper: RestoreKeeper;
   private isActive = true;
 
   constructor() {
@@ -58,7 +59,7 @@ class Operator {
       send: (worker, order) => sent.push({ worker, order }),
     });
     this.keeper = new RestoreKeeper({
-      transport: new MemoryTransport(api, time, {}),
+      transport: this.transport,
       timers: timers(),
       ...{ namespace: 'default', cluster: 'kv', restores: () => this.restores },
       source: () => ({ target: { folder: '/backups' }, store: 'default/kv' }),
@@ -113,6 +114,24 @@ async function reached(holds: () => boolean, withinMs = 20_000): Promise<void> {
 }
 
 describe('KvorumRestore', () => {
+  it('is not repeated by an operator that cached it in an earlier term', async () => {
+    create('one', { existing: 'replace' });
+    const first = new Operator();
+    await time.run(1_000);
+    first.keeper.stop();
+    const second = new Operator();
+    await reached(() => asked() === 1);
+    second.report({ state: 'done', done: 8 });
+    await reached(() => statusOf('one')?.phase === 'Done');
+    second.stop();
+    first.transport.down = true;
+    first.keeper.start();
+    await time.run(10_000);
+    first.transport.down = false;
+    await time.run(10_000);
+    expect(asked()).toBe(1);
+  });
+
   it('has a worker bring the keys back, and says what became of them', async () => {
     create('one', { existing: 'replace', at: '2026-01-01T00:00:00Z' });
     const operator = new Operator();
