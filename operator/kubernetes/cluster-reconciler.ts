@@ -26,6 +26,8 @@ import { NamespaceHome } from './namespace-home.js';
 import { namesOf } from './objects/object-names.js';
 import type { OperatorMeasurements, ReconcileResult } from '../metrics/operator-measurements.js';
 import type { Observation } from './objects/observation.js';
+import { creationProblems } from './objects/spec-problems.js';
+import { fieldsOf } from './objects/untrusted-fields.js';
 import { planCluster } from './plans/plan-cluster.js';
 import type { ClusterPlan } from './plans/plan-cluster.js';
 import { planStatus, sameStatus, withoutAccess } from './plans/plan-status.js';
@@ -169,11 +171,13 @@ export class ClusterReconciler {
     const { object, lastEntry, isSuspended, retainedFields } = sourced;
     const controller = host.facts();
     const cluster = parseKvorumCluster(object, defaultImage, { ...origin, lastEntry });
+    const statefulSet = watches.statefulSets.get(namesOf(name).workers) ?? null;
+    if (statefulSet === null) cluster.problems.push(...creationProblems(fieldsOf(fieldsOf(object).spec)));
     return {
       cluster: withRing(cluster, controller?.ring ?? null),
       isSuspended,
       retainedFields,
-      statefulSet: watches.statefulSets.get(namesOf(name).workers) ?? null,
+      statefulSet,
       pods: watches.pods.all(),
       claims: watches.claims.all(),
       claimServers: watches.claimServers.all(),

@@ -67,3 +67,13 @@ export function invalidFields(spec: Fields): string[] {
     return value === undefined || value === null || accepts(value) ? [] : [`${path} must be ${expected}`];
   });
 }
+
+/**
+ * Returns the problems that only prevent the creation of a cluster. `restore` has no effect later, so it must
+ * not stop an existing one.
+ */
+export function creationProblems({ restore }: Fields): string[] {
+  return isFields(restore) && !isFields(restore.target)
+    ? ['restore.target must be set; to start an empty cluster, remove restore']
+    : [];
+}

@@ -139,6 +139,25 @@ describe('a new cluster requires a token and TLS', () => {
   });
 });
 
+describe.each([{}, { backup: '2026-12-18T03-17-02Z' }])('with restore %j, which has no target', (restore) => {
+  it('a new cluster is refused instead of starting empty', async () => {
+    const cluster = newModel();
+    cluster.createCluster({ backup, restore });
+    cluster.startOperator();
+    await cluster.time.run(20_000);
+    expect(cluster.api.all(statefulSets)).toEqual([]);
+    const message = expect.stringContaining('restore.target');
+    expect(cluster.status).toMatchObject({ phase: 'Refused', message });
+  });
+
+  it('an existing cluster keeps running', async () => {
+    const cluster = await running();
+    cluster.patchSpec({ restore });
+    await cluster.time.run(20_000);
+    expect(cluster.status).toMatchObject({ phase: 'Running' });
+  });
+});
+
 describe('a running cluster', () => {
   it('survives an exception during reconciliation', async () => {
     const cluster = await running();
