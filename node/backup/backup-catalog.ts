@@ -99,6 +99,17 @@ export class BackupCatalog {
     }
   }
 
+  /** Returns a warning if a request for the latest recovery point leaves out a newer partial backup. */
+  newerPartialWarning(wanted: WantedInstant, { wallMs }: Instant): string | null {
+    if (wanted.backup !== '' || wanted.at !== undefined) return null;
+    const newer = choose
+      .backupsOf(this.scope(wanted).timelines)
+      .find(({ manifest }) => manifest.outcome === 'partial' && manifest.begunAtMs > wallMs);
+    if (newer === undefined) return null;
+    const selection = `select it with --backup ${this.nameOf(newer)}`;
+    return `the partial backup ${newer.manifest.id} is newer than this recovery point and is not used; ${selection}`;
+  }
+
   private accepted<T extends object>(outcome: T | Refusal): T {
     if (!('refused' in outcome)) return outcome;
     if (outcome.kind === 'damage') throw new DamagedBackup(outcome.refused);

@@ -51,7 +51,8 @@ export async function scanTarget(target: Target, prefix = ''): Promise<ScannedTa
     } else {
       const backup = await readBackup(target, folder, files, pointedTo.has(folder));
       if (backup !== null && 'manifest' in backup) backups.push(backup);
-      else if (backup !== null) unreadable.push(backup);
+      else if (backup !== null && isCertainlyBackup(folder, files)) unreadable.push(backup);
+      else if (backup !== null) warnings.push(`skipped ${folder}: it has no backup files or usable manifest`);
     }
   }
   backups.sort((a, b) => b.manifest.begunAtMs - a.manifest.begunAtMs);
@@ -99,11 +100,12 @@ function isOutdated(listing: Listing, kind: 'backup' | 'mark', folder: string, n
 
 /** Distinguishes a backup from other software's `manifest.json`. */
 function looksLikeBackup(folder: string, files: ReadonlySet<string>): boolean {
-  return (
-    basename(dirname(folder)) === 'backups' ||
-    names.isBackupId(basename(folder)) ||
-    [...files].some(names.isDataFileName)
-  );
+  return basename(dirname(folder)) === 'backups' || isCertainlyBackup(folder, files);
+}
+
+/** Returns whether the names alone identify a backup. Other software has `backups` directories, too. */
+function isCertainlyBackup(folder: string, files: ReadonlySet<string>): boolean {
+  return names.isBackupId(basename(folder)) || [...files].some(names.isDataFileName);
 }
 
 /** Returns null if retention deleted the backup after it was listed. */

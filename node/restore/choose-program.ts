@@ -15,12 +15,13 @@ try {
   if (wanted === null) throw new Error('the restore request is malformed');
   const catalog = await BackupCatalog.open(await openTarget(wanted.target));
   for (const warning of catalog.warnings) process.stderr.write(`kvorum-restore: warning: ${warning}\n`);
-  const { backup, mark, wallMs } = await catalog.selectIntact(wanted, async (point) => {
+  const selected = await catalog.selectIntact(wanted, async (point) => {
     await catalog.checkKeys(point);
     await catalog.checkFiles(point);
   });
-  const missing = missingPartitionsWarning(backup.manifest);
-  if (missing !== null) process.stderr.write(`kvorum-restore: warning: ${missing}\n`);
+  const { backup, mark, wallMs } = selected;
+  const partial = missingPartitionsWarning(backup.manifest) ?? catalog.newerPartialWarning(wanted, selected);
+  if (partial !== null) process.stderr.write(`kvorum-restore: warning: ${partial}\n`);
   const { clusterId, id, mark: own } = backup.manifest;
   const instant = own === null ? 'of no one instant' : `as it was at ${timeText(wallMs)}`;
   const log = mark === null ? '' : ' and the log after it';

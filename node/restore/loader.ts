@@ -100,6 +100,8 @@ async function readPartition(source: StoreAt, partition: number): Promise<Restor
 async function choose(target: Target, wanted: WantedRestore): Promise<FoundBackup> {
   const catalog = await BackupCatalog.open(target);
   const instant = await catalog.selectIntact(wanted, (point) => catalog.checkKeys(point));
+  const warning = catalog.newerPartialWarning(wanted, instant);
+  if (warning !== null) process.stderr.write(`kvorum: warning: ${warning}\n`);
   const { manifest } = instant.backup;
   const mark = instant.mark === null ? null : await catalog.readMark(instant.mark);
   const highestEpoch = Math.max(manifest.highestEpoch, mark?.highestEpoch ?? 0);

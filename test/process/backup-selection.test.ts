@@ -1,15 +1,17 @@
 /** Verify and restore on undamaged targets in unusual states, derived from a recorded archive. */
-import { spawn } from 'node:child_process';
+import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import path from 'node:path';
+import { promisify } from 'node:util';
 import { afterEach, beforeEach, expect, it } from '@jest/globals';
 import type { StoredBackup } from '../../core/backup/choose-backup.js';
 import { encodeLogMark } from '../../core/backup/log-mark.js';
 import { encodeManifest } from '../../core/backup/manifest.js';
 import type { Manifest } from '../../core/backup/manifest.js';
-import { logMarkName } from '../../core/backup/names.js';
+import { backupIdOf, logMarkName } from '../../core/backup/names.js';
 import { lifeOf } from '../../core/backup/restorable.js';
 import type { NamedMark } from '../../core/backup/restorable.js';
+import { formatWanted } from '../../core/backup/wanted-restore.js';
 import { partitionOf } from '../../core/ring/hash.js';
 import { BackupCatalog, timeText } from '../../node/backup/backup-catalog.js';
 import { listBackups } from '../../node/backup/backup-reader.js';
@@ -89,6 +91,28 @@ it('fails verification for a partial backup only if it is selected', async () =>
   expect(await verify({ all: true })).toMatchObject({ problems: [], warnings: partial });
   for (const all of [true, false])
     expect((await verify({ all, backup: newest.manifest.id })).problems).toEqual(partial);
+});
+
+it('warns about a partial backup that is newer than the latest recovery point', async () => {
+  const id = backupIdOf(timeText(lastMark.wallMs + 300_000));
+  const times = { begunAtMs: lastMark.wallMs + 300_000, endedAtMs: lastMark.wallMs + 301_000 };
+  const empty = { mark: null, partitions: [], files: [] };
+  const manifest: Manifest = { ...newest.manifest, id, outcome: 'partial', ...times, ...empty };
+  await target.put(`${lifeOf(newest.folder)}/backups/${id}/manifest.json`, encodeManifest(manifest));
+  const program = path.resolve(import.meta.dirname, '../../node/restore/choose-program.js');
+  const choose = (wanted: object) =>
+    promisify(execFile)(process.execPath, [
+      program,
+      formatWanted({ target: { folder }, ...latest, ...wanted }),
+    ]);
+  expect((await choose({})).stderr).toContain(`the partial backup ${id} is newer`);
+  expect((await choose({ at: lastMark.wallMs })).stderr).not.toContain('partial');
+});
+
+it("skips another program's manifest in a directory named backups", async () => {
+  await target.put('other/backups/monday/manifest.json', Buffer.from('{"version":1}'));
+  const warnings = [expect.stringContaining('skipped other/backups/monday')];
+  expect(await verify({})).toMatchObject({ problems: [], warnings });
 });
 
 it('explains marks that have no base backup yet, and suggests a point that can be restored', async () => {

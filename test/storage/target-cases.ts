@@ -26,10 +26,11 @@ export function targetCases(open: () => Promise<Target>, workFolder: () => strin
   it('tells of backups whose manifest cannot be read', async () => {
     const target = await open();
     await target.put('c/life/backups/1/manifest.json', Buffer.from(manifestOf('1', 1)));
-    await target.put('c/life/backups/2/manifest.json', Buffer.from(manifestOf('2', 2).slice(0, 40)));
+    const damaged = 'c/life/backups/2026-01-02T00-00-00Z';
+    await target.put(`${damaged}/manifest.json`, Buffer.from(manifestOf('2', 2).slice(0, 40)));
     expect(await findBackups(target)).toMatchObject({
       found: [{ folder: 'c/life/backups/1' }],
-      unreadable: ['c/life/backups/2'],
+      unreadable: [damaged],
     });
   });
 
