@@ -40,6 +40,8 @@ export class PatientAsking implements WatchSink {
   }
 
   start(): void {
+    // Permissions can be revoked during the first attempt too.
+    this.client.whenBarred(() => this.end());
     this.ask();
   }
 
@@ -84,7 +86,6 @@ export class PatientAsking implements WatchSink {
     const watched = [{ text: keyText(key), isPrefix: false }];
     const partitions = [partitionOf(key, ring.partitionCount)];
     this.timer = setTimeout(() => this.end(), waitMs);
-    this.client.whenBarred(() => this.end());
     this.watch = store.watch({ watched, partitions, since: null }, this);
     this.watch.start();
   }
