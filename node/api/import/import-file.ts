@@ -155,7 +155,11 @@ export class ImportFile {
       await this.options.sink.take(held.map(({ row }) => row));
     } catch (error) {
       if (!(error instanceof KvorumError)) throw error;
-      throw new KvorumError(error.code, `${error.detail}. ${this.storedText()}`);
+      const { stored } = this.options.sink;
+      // The sink has also stored rows that follow the one that it rejected.
+      const hasGap = error.code === 'import-refused' && stored > 0;
+      const progress = hasGap ? `Other rows were stored (${stored} in total).` : this.storedText();
+      throw new KvorumError(error.code, `${error.detail}. ${progress}`);
     }
   }
 }

@@ -330,6 +330,17 @@ describe('an export', () => {
     expect(untied.detail).toContain('same {tag}');
   });
 
+  it('rejects a row whose owner is missing, but accepts one that precedes its owner', async () => {
+    const rows = [
+      { key: '{w7}:job', value: '1', with: '{w7}:alive' },
+      { key: '{w8}:job', value: '1', with: '{w8}:alive' },
+      { key: '{w7}:alive', value: '1', ttl: 60 },
+    ];
+    const problem = await refused(rows.map((row) => JSON.stringify(row)).join('\n'), '?partial=true');
+    expect(problem).toMatchObject({ status: 400, code: 'import-refused' });
+    expect(problem.detail).toMatch(/owner of "\{w8\}:job" does not exist.*\(2 in total\)/);
+  });
+
   it('takes a body of any length, and says what was stored before a bad line', async () => {
     const value = 'v'.repeat(1024 * 1024);
     let sent = 0;
