@@ -4,6 +4,7 @@
  */
 import { valueBytesMost } from '../core/limits.js';
 import type { Operation, ReadOperation, Row, Version, WriteOperation } from '../core/protocol/operation.js';
+import { changeOf } from '../core/protocol/entry-changes.js';
 import { keyText } from '../core/protocol/entry.js';
 import { deadlineKey, isHidden } from '../core/protocol/expiry.js';
 import { claimKey } from '../core/protocol/queue.js';
@@ -12,6 +13,7 @@ import { keysOf, transactionOf } from '../core/protocol/transaction.js';
 import type { Transaction } from '../core/protocol/transaction.js';
 import { partitionOf } from '../core/ring/hash.js';
 import type { ReplicaMachine } from '../core/replication/replica-machine.js';
+import { newestUnapplied } from '../core/replication/state/leader.js';
 import type { Table } from './ports.js';
 import { StoredQueues } from './stored-queues.js';
 
@@ -59,16 +61,32 @@ export class StoredKeys {
 
   /** Returns whether the values that a transaction checks, reads or increments are too large to load. */
   isTooLarge(partition: number, operation: WriteOperation): boolean {
-    const { conditions = [], operations = [], reads = [] } = transactionOf(operation) ?? {};
+    const transaction = transactionOf(operation);
     // Only expiry uses `close`. It cannot split a rejected transaction, and bounds the number of keys itself.
-    if (operations.some(({ type }) => type === 'close')) return false;
-    const increments = operations.filter(({ type }) => type === 'increment');
-    const keys = [...conditions, ...increments].map(({ key }) => key).concat(reads);
+    if (transaction === null || transaction.operations.some(({ type }) => type === 'close')) return false;
+    const keys = returnedKeys(transaction);
     if (keys.length * valueBytesMost <= loadedBytesMax) return false;
     let bytes = 0;
     for (const key of new Map(keys.map((each) => [keyText(each), each])).values())
       bytes += this.table.valueBytes(partition, key);
     return bytes > loadedBytesMax;
+  }
+
+  /** Returns the total size of the values that a transaction can return, without loading them. */
+  returnedBytes(partition: number, operation: WriteOperation): number {
+    const transaction = transactionOf(operation);
+    if (transaction === null) return 0;
+    return returnedKeys(transaction).reduce((sum, key) => sum + this.valueBytes(partition, key), 0);
+  }
+
+  /** Returns the size of a key's value in the table or in the log, whichever is larger. Both are loaded. */
+  private valueBytes(partition: number, key: Uint8Array): number {
+    const { leader = null, log } = this.machine.context.replicas.get(partition) ?? {};
+    const text = keyText(key);
+    const seq = leader === null ? null : newestUnapplied(leader, text, Infinity);
+    const entry = seq === null ? undefined : log?.entryAt(seq);
+    const loggedBytes = entry === undefined ? 0 : changeOf(entry, text).value.length;
+    return Math.max(loggedBytes, this.table.valueBytes(partition, key));
   }
 
   /**
@@ -83,6 +101,7 @@ export class StoredKeys {
     if (jobs === 'corrupt') this.foundCorruption(partition);
     if (typeof jobs === 'string') return jobs;
     const needed = readKeys(transaction, jobs);
+    const expiring = expiringKeys(transaction);
     const rows = new Map<string, Row | null>();
     for (const key of [...keysOf(transaction), ...jobs]) {
       if (!isHidden(keyText(key)) && partitionOf(key, partitionCount) !== partition) return null;
@@ -90,7 +109,8 @@ export class StoredKeys {
         ? this.rowInTable(partition, { ...operation, key })
         : this.existence(partition, key);
       if (row === 'corrupt') return row;
-      rows.set(keyText(key), row);
+      const text = keyText(key);
+      rows.set(text, row !== null && expiring.has(text) ? { ...row, value: noValue } : row);
     }
     if (operation.mayHaveTies !== true) return rows;
     const keys = transaction.operations.map(({ key }) => key);
@@ -124,6 +144,18 @@ export class StoredKeys {
     if (row === 'corrupt') this.foundCorruption(partition);
     return row;
   }
+}
+
+/** Returns the keys whose values can appear in the result of a transaction, with duplicates. */
+function returnedKeys({ conditions, operations, reads }: Transaction): Uint8Array[] {
+  const increments = operations.filter(({ type }) => type === 'increment');
+  return [...conditions, ...increments].map(({ key }) => key).concat(reads);
+}
+
+/** Returns the keys that expiry removes. It handles hundreds at once, and needs only their versions. */
+function expiringKeys({ operations }: Transaction): Set<string> {
+  const removals = operations.filter(({ type }) => type === 'end' || type === 'endTied' || type === 'close');
+  return new Set(removals.map(({ key }) => keyText(key)));
 }
 
 /** Of which the transaction needs more than whether they are there. */

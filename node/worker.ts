@@ -36,6 +36,7 @@ import { lookUpIdempotency } from './idempotency-lookup.js';
 import type { LocalReplicas, WorkerInbox, WorkerOptions } from './ports.js';
 import { StoredKeys } from './stored-keys.js';
 import { TurnBudget } from './turn-budget.js';
+import { ValueBudget } from './value-budget.js';
 
 /** Of large values that one turn of the event loop reads. */
 const largeBytesPerTurn = 512 * 1024;
@@ -43,6 +44,12 @@ const largeBytesPerTurn = 512 * 1024;
 const tooLarge: WriteOutcome = {
   type: 'unchanged',
   result: encodeResult({ outcome: 'tooLarge', numbers: [], rows: [] }),
+};
+/** The coordinator retries this reason until the request's deadline. */
+const tooManyValues: WriteOutcome = {
+  type: 'notApplied',
+  reason: 'unavailable',
+  detail: 'too many transactions are reading large values',
 };
 const tooLargeToReplay: WriteOutcome = {
   type: 'unknown',
@@ -54,6 +61,7 @@ export class Worker implements WorkerInbox, LocalReplicas {
   private readonly effects: EffectRunner;
   private readonly stored: StoredKeys;
   private readonly largeReads: TurnBudget;
+  private readonly transactionValues: ValueBudget;
   private readonly controllers: ControllerRelay;
   private readonly checkpoints: Checkpoints;
   private ringVersion = 0;
@@ -73,6 +81,7 @@ export class Worker implements WorkerInbox, LocalReplicas {
     });
     this.stored = new StoredKeys(options.table, this.machine, (partition) => this.foundCorruption(partition));
     this.largeReads = new TurnBudget(largeBytesPerTurn, options.defer);
+    this.transactionValues = new ValueBudget(options.clock, options.defer);
     this.controllers = new ControllerRelay(options, (from, request) => this.controllerRequest(from, request));
     this.checkpoints = new Checkpoints(options.table, options.clock, (positions) => {
       if (!this.effects.ended) this.run(this.machine.checkpointed(this.instant(), positions));
@@ -205,11 +214,14 @@ export class Worker implements WorkerInbox, LocalReplicas {
     partition: number,
     epoch: number,
     operation: WriteOperation,
-    done: (outcome: WriteOutcome) => void,
+    respond: (outcome: WriteOutcome) => void,
   ): void {
     const idempotency = lookUpIdempotency(this.options.table, partition, operation);
     if (this.stored.isTooLarge(partition, operation))
-      return done(idempotency?.reply ? tooLargeToReplay : tooLarge);
+      return respond(idempotency?.reply ? tooLargeToReplay : tooLarge);
+    const bytes = this.stored.returnedBytes(partition, operation);
+    const done = this.transactionValues.reserve(partition, bytes, respond);
+    if (done === null) return respond(tooManyValues);
     const rows = this.stored.rowsOf(partition, operation);
     if (rows === 'corrupt') return done(corrupt);
     if (rows === null) return done(malformed);

@@ -28,6 +28,8 @@ const runDistance = 1_000_000;
 const runsMax = 4;
 /** To one peer. */
 const bulkBytesMax = 32 * 1024 * 1024;
+/** Higher than the limit for reads, which are cheaper to repeat than transactions. */
+const transactionBulkBytesMax = 2 * bulkBytesMax;
 
 export interface ForwardedRequestsOptions {
   limits: Limits;
@@ -85,7 +87,7 @@ export class ForwardedRequests {
     const done = (outcome: WriteOutcome) => {
       this.inWork -= 1;
       this.bytesInWork -= size;
-      reply(outcome);
+      reply(this.deliverable(from, outcome));
     };
     const { partition, epoch, deadlineMs } = message;
     if (size < largeBytesMin) return local.write(partition, epoch, operation, done);
@@ -112,6 +114,14 @@ export class ForwardedRequests {
       this.inWork -= 1;
       reply(outcome);
     });
+  }
+
+  /** Returns the outcome, or a failure if it has a large result and the queue to the peer is full. */
+  private deliverable(peer: WorkerId, outcome: WriteOutcome): WriteOutcome {
+    if (outcome.type !== 'applied' && outcome.type !== 'unchanged') return outcome;
+    const isSmall = (outcome.result?.length ?? 0) < largeBytesMin;
+    if (isSmall || this.options.bulkBytesTo(peer) <= transactionBulkBytesMax) return outcome;
+    return outcome.type === 'applied' ? { type: 'unknown', reason: tooManyWaiting.detail } : tooManyWaiting;
   }
 
   private isRepeated(from: WorkerId, id: number): boolean {

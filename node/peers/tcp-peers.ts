@@ -69,7 +69,8 @@ export class TcpPeers implements Peers {
       const isCopy = message.type === 'copyChunk';
       const isRead =
         (message.type === 'readReply' && message.value.length >= largeBytesMin) ||
-        (message.type === 'answer' && message.body.length >= largeBytesMin);
+        ((message.type === 'answer' || message.type === 'transactionReply') &&
+          message.body.length >= largeBytesMin);
       if (isCopy || isRead) stream?.sendBulk(encode(peerFrameCodec, [message]), isCopy);
       else stream?.sendMessage(peerMessageCodec, message);
     } catch (error) {

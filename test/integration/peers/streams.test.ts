@@ -85,6 +85,17 @@ describe('peer streams', () => {
     expect(a.inbox.disconnected).toEqual([]);
   });
 
+  it('stay open when large transaction results exceed the queue limit', async () => {
+    const [a, b] = [await startWorker('a', { queueBytesMax: 1_000_000 }), await startWorker('b')];
+    join(a, b);
+    await until('the pair', () => a.inbox.connected.length === 1);
+    const reply = { type: 'transactionReply', result: 'unchanged', reason: 'moved', detail: '' } as const;
+    const rest = { version: null, replayed: false, acks: 0, ringVersion: 1, body: new Uint8Array(500_000) };
+    for (let id = 0; id < 10; id += 1) a.peers.send('b', { ...reply, ...rest, id });
+    await until('the replies', () => b.inbox.messages.length === 10 || a.inbox.disconnected.length > 0);
+    expect(a.inbox.disconnected).toEqual([]);
+  });
+
   it('pass on what the other side remembers of this one', async () => {
     const remembered = { storeId: 'store-b', bootCount: 7, runId: 'run-7' };
     const [a, b] = [await startWorker('a', { seen: remembered }), await startWorker('b')];

@@ -1,6 +1,7 @@
 /** Forwards that arrive twice, late, or from a run before. */
 import { describe, expect, it } from '@jest/globals';
 import { defaultLimits } from '../../../core/limits.js';
+import type { PeerMessage } from '../../../core/protocol/peer-message.js';
 import { partitionOf } from '../../../core/ring/hash.js';
 import { forwardWrite } from '../../../node/coordinator/forward-message.js';
 import { ForwardedRequests } from '../../../node/coordinator/forwarded-requests.js';
@@ -14,6 +15,8 @@ const clockSetBack = 1_750_000_011_174_000;
 
 class Receiver {
   readonly replicas = new ScriptedReplicas();
+  readonly sent: PeerMessage[] = [];
+  bulkBytes = 0;
   private readonly requests: ForwardedRequests;
 
   constructor() {
@@ -22,8 +25,8 @@ class Receiver {
     this.requests = new ForwardedRequests({
       limits: defaultLimits,
       local,
-      send: () => undefined,
-      bulkBytesTo: () => 0,
+      send: (_peer, message) => this.sent.push(message),
+      bulkBytesTo: () => this.bulkBytes,
       requestsMax: 100,
       requestBytesMax: 1_000_000,
       largeWrites: new LargeWrites({ limits: defaultLimits, clock: { now: () => 0, wall: () => 0 }, local }),
@@ -31,9 +34,8 @@ class Receiver {
   }
 
   /** True if the replica was asked. */
-  takes(id: number): boolean {
+  takes(id: number, operation = put()): boolean {
     const before = this.replicas.writes.length;
-    const operation = put();
     const partition = partitionOf(operation.key, this.replicas.record?.partitionCount ?? 1);
     this.requests.write('a', forwardWrite({ id, partition, epoch: 1, deadlineMs: 1_000 }, operation));
     return this.replicas.writes.length > before;
@@ -43,6 +45,21 @@ class Receiver {
     this.requests.peerDisconnected('a');
   }
 }
+
+it.each([
+  ['applied', 1_000_000, 0, 'applied'],
+  ['applied', 100, 1e9, 'applied'],
+  ['applied', 1_000_000, 1e9, 'unknown'],
+  ['unchanged', 1_000_000, 1e9, 'notApplied'],
+] as const)('reports an %s transaction with %d result bytes behind %d queued bytes as %s', (...row) => {
+  const [type, resultBytes, bulkBytes, expected] = row;
+  const b = new Receiver();
+  b.bulkBytes = bulkBytes;
+  b.takes(earlierRun, { ...put(), type: 'transaction' });
+  const receipt = { version: { epoch: 1, seq: 1 }, partition: 0, created: false, replayed: false, acks: 2 };
+  b.replicas.writes[0]?.done({ ...receipt, type, result: new Uint8Array(resultBytes) });
+  expect(b.sent.map((message) => 'result' in message && message.result)).toEqual([expected]);
+});
 
 describe('a forwarded write', () => {
   it('that comes twice is done once', () => {

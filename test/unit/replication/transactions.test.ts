@@ -107,3 +107,30 @@ it('a full disk keeps no key from ending, or from getting more time', () => {
     );
   }
 });
+
+it.each(['log', 'table'])('limits concurrent transactions that read a large value from the %s', (source) => {
+  const a = new ScriptedWorker();
+  a.formatVersion = 2;
+  a.serve(2);
+  const commit = () => {
+    a.settle();
+    for (const peer of ['b', 'c']) a.from(peer, a.ackMessage(2, a.replica.log.lastSeq));
+    a.settle();
+  };
+  const isAdmitted = (read: string) => {
+    const operations = [{ ...plain, type: 'put', key: Buffer.from('x') } as const];
+    const reads = Array.from({ length: 8 }, () => Buffer.from(read));
+    const value = encodeTransaction({ conditions: [], operations, reads });
+    const { lastSeq } = a.replica.log;
+    a.worker.write(0, 2, { ...put('x'), type: 'transaction', value }, () => undefined);
+    return a.replica.log.lastSeq > lastSeq;
+  };
+  a.write('large', new Uint8Array(1024 * 1024));
+  commit();
+  if (source === 'table') a.pass(100);
+  a.settle();
+  expect(a.replica.log.appliedSeq > 0).toBe(source === 'table');
+  expect(['large', 'large', 'large', 'small'].map(isAdmitted)).toEqual([true, true, false, true]);
+  commit();
+  expect(isAdmitted('large')).toBe(true);
+});

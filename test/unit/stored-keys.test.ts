@@ -1,0 +1,23 @@
+/** Which stored values a primary keeps in memory while it evaluates a transaction. */
+import { expect, it } from '@jest/globals';
+import { defaultLimits } from '../../core/limits.js';
+import type { TransactionOperation } from '../../core/protocol/transaction.js';
+import { operationOf } from '../../node/api/transactions/transaction-endpoint.js';
+import { StoredKeys } from '../../node/stored-keys.js';
+
+const row = { version: { epoch: 1, seq: 7 }, contentType: '', value: new Uint8Array(100) };
+const plain = { contentType: '', value: new Uint8Array(0), by: 0, min: null, max: null };
+
+it.each<[TransactionOperation['type'], number]>([
+  ['end', 0],
+  ['endTied', 0],
+  ['close', 0],
+  ['release', 100],
+  ['increment', 100],
+])('keeps the version for %s, and %d bytes of the value', (type, bytes) => {
+  const stored = new StoredKeys({ get: () => row } as never, { context: {} } as never, () => undefined);
+  const operations = [{ ...plain, type, key: Uint8Array.of(97) }];
+  const rows = stored.rowsOf(0, operationOf({ conditions: [], operations, reads: [] }, '', defaultLimits));
+  const found = rows instanceof Map ? rows.get('a') : null;
+  expect([found?.version, found?.value.length]).toEqual([row.version, bytes]);
+});
