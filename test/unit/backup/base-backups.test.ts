@@ -18,7 +18,11 @@ function withoutBase(): (fromS: number, toS: number) => number[] {
   const options = { clock: { now: () => now }, measured: {}, backups, note: () => undefined };
   const archive = { sinceMs: 1, markedMs: 1, refusedSince: null, baseId: '' };
   const target = present(parseTarget('/backups'));
-  const scheduler = new BaseBackups(archive as LogArchive, target, options as unknown as BaseBackupsOptions);
+  const scheduler = new BaseBackups(
+    archive as unknown as LogArchive,
+    target,
+    options as unknown as BaseBackupsOptions,
+  );
   return (fromS, toS) => {
     for (now = fromS * 1_000; now <= toS * 1_000; now += 1_000) scheduler.tick(now, 0);
     return startedAtS.splice(0);

@@ -19,33 +19,22 @@ import type { ReadRight } from '../../../core/replication/primary/read-lease.js'
 import type { DiskSpace } from '../../../core/replication/state/disk-pressure.js';
 import type { Replica } from '../../../core/replication/state/replica.js';
 import { encodeRing } from '../../../core/protocol/ring-payload.js';
-import type {
-  Identity,
-  Member,
-  PartitionRecord,
-  RingRecord,
-  WorkerId,
-} from '../../../core/ring/ring-record.js';
+import type { Identity, PartitionRecord, RingRecord, WorkerId } from '../../../core/ring/ring-record.js';
 import { checksum } from '../../../node/storage/checksum.js';
 import type { AccessKeeper, RememberedReply, Table } from '../../../node/ports.js';
 import { readModelRange } from '../../simulation/storage/model-range.js';
 import { Worker } from '../../../node/worker.js';
 import { emptyReplica } from './empty-replica.js';
 import { entry, put } from './sample-entries.js';
+import { memberAt, voters } from './sample-members.js';
 
-export { entry, put };
+export { entry, put, voters };
 
 /** What is committed is applied in the next tick. */
 const usualLimits: Limits = { ...defaultLimits, applyDelayMs: 1 };
 
 const text = new TextEncoder();
 const textOf = new TextDecoder();
-
-export const voters: Identity[] = ['a', 'b', 'c'].map((id) => ({ id, storeId: `store-${id}` }));
-
-function memberAt(host: string): Member {
-  return { host, peerPort: 1, clientPort: 2, zone: '', state: 'active' };
-}
 
 export interface AppendOptions {
   epoch: number;

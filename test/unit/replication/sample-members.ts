@@ -1,0 +1,8 @@
+/** The ring members that replication unit tests use. */
+import type { Identity, Member } from '../../../core/ring/ring-record.js';
+
+export const voters: Identity[] = ['a', 'b', 'c'].map((id) => ({ id, storeId: `store-${id}` }));
+
+export function memberAt(host: string): Member {
+  return { host, peerPort: 1, clientPort: 2, zone: '', state: 'active' };
+}
