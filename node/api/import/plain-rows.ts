@@ -43,10 +43,9 @@ export class PlainRows implements RowSink {
    * @throws KvorumError `import-refused` for a missing owner, or `import-interrupted` after a timeout.
    */
   async take(rows: readonly ImportRow[]): Promise<void> {
-    let left: readonly WriteOperation[] = rows.map((row) => {
-      this.taken += 1;
-      return writeOf(row, this.condition, `${this.name}#${this.taken}`, this.options.limits);
-    });
+    let left: readonly WriteOperation[] = rows.map((row) =>
+      writeOf(row, this.condition, this.nextKey(), this.options.limits),
+    );
     const giveUpAt = performance.now() + patienceMs;
     for (let isRetry = false; left.length > 0; isRetry = true) {
       const { failed, ownerless, storedCount, why } = await this.write(left);
@@ -63,6 +62,12 @@ export class PlainRows implements RowSink {
     }
   }
 
+  /** Returns an unused idempotency key. */
+  private nextKey(): string {
+    this.taken += 1;
+    return `${this.name}#${this.taken}`;
+  }
+
   private write(operations: readonly WriteOperation[]): Promise<Attempt> {
     return new Promise((resolve) => {
       // Of each key the last row counts: once one has failed, those behind it are written again after it.
@@ -76,8 +81,11 @@ export class PlainRows implements RowSink {
         // Only a row with an owner can have this outcome.
         const isOwnerless = outcome.type === 'unchanged';
         if (reason === '' && !isOwnerless && !failedKeys.has(key)) return;
+        // With its old idempotency key, a row that is already stored would not be written again.
+        attempt.failed.push(
+          failedKeys.has(key) ? { ...operation, idempotencyKey: this.nextKey() } : operation,
+        );
         failedKeys.add(key);
-        attempt.failed.push(operation);
         if (isOwnerless) attempt.ownerless.push(operation);
         else if (reason === '') attempt.storedCount += 1;
         attempt.why ||= reason;

@@ -341,6 +341,18 @@ describe('an export', () => {
     expect(problem.detail).toMatch(/owner of "\{w8\}:job" does not exist.*\(2 in total\)/);
   });
 
+  it('keeps the last row of a key when an earlier row is retried', async () => {
+    const rows = [
+      { key: '{w9}:job', value: 'first', with: '{w9}:alive' },
+      { key: '{w9}:job', value: 'last' },
+      { key: '{w9}:alive', value: '1' },
+    ];
+    const body = rows.map((row) => JSON.stringify(row)).join('\n');
+    const response = await api.fetch('/v1/import?partial=true', { method: 'PUT', body });
+    expect(await response.json()).toEqual({ rows: 3 });
+    expect(await (await api.fetch('/v1/kv?key=%7Bw9%7D:job')).text()).toBe('last');
+  });
+
   it('takes a body of any length, and says what was stored before a bad line', async () => {
     const value = 'v'.repeat(1024 * 1024);
     let sent = 0;
