@@ -79,6 +79,11 @@ export class ClusterAccess {
 
   start(): void {
     this.isActive = true;
+    // Cached keys and objects can predate a revocation that another operator has published.
+    const { accesses } = this.options.watches;
+    this.keys.reset();
+    accesses.invalidate();
+    accesses.relist();
     this.wake(0);
   }
 

@@ -50,6 +50,11 @@ export class IssuerKeys {
 
   constructor(private readonly options: IssuerKeysOptions) {}
 
+  /** Discards all fetched keys, so that {@link look} starts from the published ones and fetches again. */
+  reset(): void {
+    this.sources.clear();
+  }
+
   /**
    * What is known now; what is not, or was long ago, is asked for. `before`: what another operator knew. It
    * counts until it is read anew, so that an issuer that is away when an operator starts locks nobody out.

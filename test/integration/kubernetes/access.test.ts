@@ -202,3 +202,47 @@ it('keys that cannot be read are told, and those of before go on', async () => {
     access: { enforcedBy: '4/4', message: expect.stringContaining('ServiceAccounts: /openid/v1/jwks') },
   });
 });
+
+it('an operator that becomes active again does not publish the signing keys of its earlier term', async () => {
+  const cluster = await created();
+  const [first] = cluster.operators;
+  if (first === undefined) throw new Error('no operator is running');
+  const keyIds = () => enforced(cluster).issuers.flatMap(({ keys }) => keys.map(({ kid }) => kid));
+  first.transport.down = true;
+  cluster.api.documents.set('/openid/v1/jwks', { keys: [{ ...key, kid: 'k2' }] });
+  const second = cluster.startOperator();
+  await cluster.time.run(30_000);
+  first.transport.down = false;
+  await cluster.time.run(10_000);
+  expect(keyIds()).toEqual(['k2']);
+  const { version } = enforced(cluster);
+  second.kill();
+  await reached(cluster, () => first.operator.isActive);
+  await cluster.time.run(spreadMs);
+  expect(keyIds()).toEqual(['k2']);
+  expect(enforced(cluster).version).toBe(version);
+});
+
+it('an operator that becomes active does not publish revoked grants from a stale cache', async () => {
+  const cluster = await created();
+  allow(cluster, 'carts');
+  let canList = true;
+  const standby = cluster.startOperator({
+    forbidden: ({ path }) => !canList && path.endsWith(`${namespace}/kvorumaccesses`),
+  });
+  await cluster.time.run(10_000);
+  canList = false;
+  standby.transport.expireWatches();
+  const carts = cluster.api.find(collection, 'carts');
+  if (carts !== undefined) cluster.api.erase(carts);
+  await cluster.time.run(10_000);
+  expect(names(cluster)).toEqual([]);
+  cluster.operators[0]?.kill();
+  await reached(cluster, () => standby.operator.isActive);
+  await cluster.time.run(spreadMs);
+  expect(names(cluster)).toEqual([]);
+  canList = true;
+  allow(cluster, 'orders');
+  await reached(cluster, () => told(cluster, 'orders').ready === 'True');
+  expect(names(cluster)).toEqual(['orders']);
+});
