@@ -19,7 +19,7 @@ import type { ReadRight } from '../../../core/replication/primary/read-lease.js'
 import type { DiskSpace } from '../../../core/replication/state/disk-pressure.js';
 import type { Replica } from '../../../core/replication/state/replica.js';
 import { encodeRing } from '../../../core/protocol/ring-payload.js';
-import type { Identity, PartitionRecord, RingRecord, WorkerId } from '../../../core/ring/ring-record.js';
+import type { PartitionRecord, RingRecord, WorkerId } from '../../../core/ring/ring-record.js';
 import { checksum } from '../../../node/storage/checksum.js';
 import type { AccessKeeper, RememberedReply, Table } from '../../../node/ports.js';
 import { readModelRange } from '../../simulation/storage/model-range.js';
