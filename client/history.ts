@@ -1,7 +1,7 @@
 /** `history` and `undo`: what a key had before, as long as the store remembers it. */
 import { bytesOfBase64 } from './base64.js';
 import type { Collection, Receipt } from './collection.js';
-import { InvalidRequestError, UnsupportedError } from './errors.js';
+import { InvalidRequestError } from './errors.js';
 import { ask, storeOf, targetOf } from './json-call.js';
 import type { Row } from './json-call.js';
 import type { StoreCollection } from './store-collection.js';
@@ -84,7 +84,7 @@ async function putBack(
     newest.deleted === true ? { 'If-None-Match': '*' } : { 'If-Match': `"${newest.version}"` };
   if (type !== undefined) headers['Content-Type'] = type;
   const body = value === undefined ? bytesOfBase64(base64) : new TextEncoder().encode(value);
-  const target = store.targetOf(key);
+  const target = `${store.targetOf(key)}&ttl=keep`;
   const call: Call = {
     ...limits,
     method: 'PUT',
@@ -93,13 +93,7 @@ async function putBack(
     body,
     namesVersion: newest.deleted !== true,
   };
-  try {
-    return (await store.send({ ...call, target: `${target}&ttl=keep` })).version ?? '';
-  } catch (error) {
-    // Where no key can end yet, there is nothing to keep.
-    if (!(error instanceof UnsupportedError) || error.code !== 'not-enabled') throw error;
-    return (await store.send(call)).version ?? '';
-  }
+  return (await store.send(call)).version ?? '';
 }
 
 async function versionOf(

@@ -80,7 +80,6 @@ export const errorKinds = {
   moving: { title: 'The partition is being moved', status: 503, ...world },
   unavailable: { title: 'Not available now', status: 503, ...world },
   'access-unknown': { title: 'This worker does not know who may do what', status: 503, ...world },
-  'older-release': { title: 'Some workers are too old for this', status: 503, ...world },
   'import-interrupted': {
     title: 'The import was interrupted',
     status: 503,

@@ -69,7 +69,4 @@ export type HistoryAnswer = Decoded<typeof historyAnswerCodec>;
 export type HistoryQuery = Omit<HistoryQuestion, 'partition' | 'epoch'>;
 
 export type HistoryResult =
-  | { type: 'found'; changes: readonly PastChange[]; nextSeq: number }
-  | { type: 'gone' }
-  | NotApplied
-  | { type: 'olderRelease'; workers: string[] };
+  { type: 'found'; changes: readonly PastChange[]; nextSeq: number } | { type: 'gone' } | NotApplied;

@@ -2,7 +2,6 @@
 import type { KeyRange } from './key-range.js';
 import type { Consistency, NotApplied } from './operation.js';
 import type { RangePart, Wanted } from './range-read.js';
-import type { WorkerId } from '../ring/ring-record.js';
 
 /** Keys as a tree: what lies further down than one level is listed as one row. */
 export interface Levels {
@@ -25,7 +24,4 @@ export interface RangeQuery extends Levels {
 
 export type RangeResult =
   /** `next` of a page that is full: what comes after it begins there. */
-  | ({ type: 'found' } & RangePart)
-  | NotApplied
-  /** These workers do not know the question yet. */
-  | { type: 'olderRelease'; workers: WorkerId[] };
+  ({ type: 'found' } & RangePart) | NotApplied;

@@ -27,8 +27,6 @@ import { Watches } from '../watch/watches.js';
 export interface GatewayOptions extends CoordinatorOptions {
   /** Runs a function once, at the end of this turn of the event loop. */
   defer: (run: () => void) => void;
-  /** Whether a peer takes questions. */
-  takesQuestions: (peer: WorkerId) => boolean;
   checksum: Checksum;
 }
 
@@ -44,11 +42,11 @@ export class Gateway implements Store {
   private readonly histories: KeyHistories;
 
   constructor(private readonly options: GatewayOptions) {
-    const { id, clock, isConnected, send, limits, defer, takesQuestions, checksum } = options;
+    const { id, clock, isConnected, send, limits, defer, checksum } = options;
     this.expiry = new ExpiryKeeper(id, clock, options.local);
     const local = this.expiry.replicas;
     this.coordinator = new Coordinator({ ...options, local });
-    this.questions = new Questions({ clock, send, isConnected, isAble: takesQuestions });
+    this.questions = new Questions({ clock, send, isConnected });
     const turns = new TurnBudget(listingPerTurn, defer);
     const questions = this.questions;
     this.listings = new Listings({ id, clock, local, isConnected, questions, turns }, limits);

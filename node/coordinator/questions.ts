@@ -7,8 +7,15 @@ import { WireError } from '../../core/protocol/wire.js';
 import type { WorkerId } from '../../core/ring/ring-record.js';
 import type { Clock } from '../ports.js';
 
-/** `late`: no answer in time; `gone`: the stream has ended; `olderRelease`: it knows no such question. */
-export type Unanswered = 'late' | 'gone' | 'overloaded' | 'olderRelease';
+/** `late`: no answer in time; `gone`: the stream has ended; `unsupported`: the peer cannot decode the request. */
+export type Unanswered = 'late' | 'gone' | 'overloaded' | 'unsupported';
+/** The reason for an error message, to follow the peer's name. */
+export const unansweredText: Record<Unanswered, string> = {
+  late: 'has not answered in time',
+  gone: 'cannot be reached',
+  overloaded: 'is overloaded',
+  unsupported: 'does not support this request',
+};
 export type Answered = (answer: Uint8Array | Unanswered) => void;
 /** Answers a question once. */
 export type Answerer = (body: Uint8Array, answer: (body: Uint8Array) => void) => void;
@@ -18,8 +25,6 @@ export interface QuestionsOptions {
   /** May drop the message. */
   send: (peer: WorkerId, message: PeerMessage) => void;
   isConnected: (peer: WorkerId) => boolean;
-  /** Whether it takes questions at all: those of an earlier release do not. */
-  isAble: (peer: WorkerId) => boolean;
 }
 
 interface Question {
@@ -48,10 +53,10 @@ export class Questions {
 
   /** `answered` is called once, never before the call has returned. */
   ask(peer: WorkerId, kind: string, body: Uint8Array, patienceMs: number, answered: Answered): void {
-    const { clock, send, isConnected, isAble } = this.options;
+    const { clock, send, isConnected } = this.options;
     const id = this.nextId;
     this.nextId += 1;
-    const canAnswer = isConnected(peer) && isAble(peer);
+    const canAnswer = isConnected(peer);
     this.open.set(id, { peer, giveUpAt: canAnswer ? clock.now() + patienceMs : -Infinity, answered });
     if (canAnswer)
       send(peer, { type: 'ask', id, kind, body, deadlineMs: Math.max(0, Math.ceil(patienceMs)) });
@@ -72,12 +77,11 @@ export class Questions {
 
   tick(): void {
     if (this.open.size === 0) return;
-    const { clock, isConnected, isAble } = this.options;
+    const { clock, isConnected } = this.options;
     const now = clock.now();
     for (const [id, { giveUpAt, peer }] of [...this.open]) {
       if (giveUpAt > now) continue;
-      if (!isConnected(peer)) this.settle(id, 'gone');
-      else this.settle(id, isAble(peer) ? 'late' : 'olderRelease');
+      this.settle(id, isConnected(peer) ? 'late' : 'gone');
     }
   }
 
@@ -92,7 +96,7 @@ export class Questions {
     if (this.open.get(id)?.peer !== from) return;
     // Whoever keeps it would keep much more than this: see `byte-arena.ts`.
     if (result === 'answered') this.settle(id, body.slice());
-    else this.settle(id, result === 'unknownKind' ? 'olderRelease' : 'overloaded');
+    else this.settle(id, result === 'unknownKind' ? 'unsupported' : 'overloaded');
   }
 
   private asked(from: WorkerId, { id, kind, body }: PeerMessageOf<'ask'>): void {

@@ -42,7 +42,6 @@ interface Round {
   workers: readonly WorkerId[];
   /** Who never had it, or has forgotten it. */
   gone: number;
-  older: WorkerId[];
 }
 
 export class KeyHistories {
@@ -101,7 +100,7 @@ export class KeyHistories {
     const others = record.voters.map((voter) => voter.id).filter((voter) => voter !== primary);
     // Which versions there are is for the primary to say.
     const workers = [primary, ...(asked.query.version === null ? [] : others.filter(canAsk))];
-    this.askNext(asked, { partition, epoch: record.epoch, workers, gone: 0, older: [] }, 0);
+    this.askNext(asked, { partition, epoch: record.epoch, workers, gone: 0 }, 0);
   }
 
   private pause(asked: Asked, detail: string): void {
@@ -111,11 +110,10 @@ export class KeyHistories {
 
   private askNext(asked: Asked, round: Round, at: number): void {
     if (!this.open.has(asked)) return;
-    const { partition, epoch, workers, gone, older } = round;
+    const { partition, epoch, workers, gone } = round;
     const worker = workers[at];
     if (worker === undefined) {
       if (gone === workers.length) this.finish(asked, { type: 'gone' });
-      else if (older.length > 0) this.finish(asked, { type: 'olderRelease', workers: older });
       else this.pause(asked, asked.detail);
       return;
     }
@@ -136,7 +134,6 @@ export class KeyHistories {
     }
     const leftMs = Math.min(patienceMs, asked.deadline - clock.now());
     questions.ask(worker, historyKind, encode(historyQuestionCodec, question), leftMs, (answer) => {
-      if (answer === 'olderRelease') older.push(worker);
       answered(answer instanceof Uint8Array ? decodeAnswer(answer) : null);
     });
   }

@@ -95,11 +95,6 @@ export class TcpPeers implements Peers {
     return this.streams.get(peer)?.pid ?? null;
   }
 
-  /** Of the run at the other end; '' without a stream. */
-  runIdOf(peer: WorkerId): string {
-    return this.streams.get(peer)?.run.runId ?? '';
-  }
-
   /** Why a worker that opened a stream cannot have it; null if it can. */
   judge(hello: Hello): Refusal | null {
     if (this.opensTo(hello.id)) return 'wrongDirection';

@@ -1,9 +1,8 @@
 /** How a gateway reaches the other workers: over the streams to them. */
-import { isAble } from '../../core/protocol/run-id.js';
 import type { GatewayOptions } from '../coordinator/gateway.js';
 import type { TcpPeers } from './tcp-peers.js';
 
-type Ways = 'send' | 'isConnected' | 'bulkBytesTo' | 'whenRoom' | 'takesQuestions';
+type Ways = 'send' | 'isConnected' | 'bulkBytesTo' | 'whenRoom';
 
 export function waysTo(peers: TcpPeers): Required<Pick<GatewayOptions, Ways>> {
   return {
@@ -11,6 +10,5 @@ export function waysTo(peers: TcpPeers): Required<Pick<GatewayOptions, Ways>> {
     isConnected: (peer) => peers.pidOf(peer) !== null,
     bulkBytesTo: (peer) => peers.loadOf(peer)?.bulkBytes ?? 0,
     whenRoom: (peer, run) => peers.whenRoom(peer, run),
-    takesQuestions: (peer) => isAble(peers.runIdOf(peer), 'ask'),
   };
 }

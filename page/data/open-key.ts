@@ -208,14 +208,8 @@ export class OpenKey {
     this.state.value = current === null ? 'absent' : 'shown';
   }
 
-  private async current(): Promise<Stored | null> {
-    try {
-      return await this.valueOf({ expires: 'true' });
-    } catch (error) {
-      // Right after an upgrade nobody can ask how long a key has, and none ends.
-      if (!(error instanceof Refusal) || !['not-enabled', 'older-release'].includes(error.code)) throw error;
-      return this.valueOf({});
-    }
+  private current(): Promise<Stored | null> {
+    return this.valueOf({ expires: 'true' });
   }
 
   private async valueOf(fields: Record<string, string>): Promise<Stored | null> {

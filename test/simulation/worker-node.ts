@@ -181,7 +181,6 @@ export class WorkerRun implements Endpoint {
       send: (peer, message) => queue(this.peerOutbox, peer, message),
       isConnected: (peer) => this.worker.connectedPeers().includes(peer),
       defer: (run) => this.process.defer(run),
-      takesQuestions: () => true,
       checksum,
     });
     this.worker.onRingChange((ring) => {

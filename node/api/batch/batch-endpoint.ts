@@ -19,7 +19,6 @@ import type { SplitTarget } from '../key-path.js';
 import { errorCodeOf } from '../kv-reply.js';
 import { valueFields } from '../row-form.js';
 import type { ValueFields } from '../row-form.js';
-import { checkFormat } from '../transactions/transaction-endpoint.js';
 import { checkBatchKey, parseBatch } from './batch-body.js';
 import { renewedVersion } from './renewal.js';
 
@@ -65,8 +64,6 @@ export class BatchEndpoint implements Endpoint<BatchCall> {
 
   complete(call: BatchCall, body: Uint8Array): BatchCall {
     const operations = parseBatch(body, call.idempotencyKey, this.services.limits);
-    if (operations.some((operation) => 'type' in operation && operation.type === 'transaction'))
-      checkFormat(this.services.store);
     return { ...call, operations };
   }
 

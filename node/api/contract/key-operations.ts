@@ -23,7 +23,7 @@ function valueResponses(content: object | null): Record<string, object> {
     '200': { description: 'The value.', headers, ...(content === null ? {} : { content }) },
     '304': { description: 'The key is in the version that If-None-Match names.', headers },
     ...reading,
-    ...problems('history-gone', 'older-release'),
+    ...problems('history-gone'),
   };
 }
 

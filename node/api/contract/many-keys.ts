@@ -25,7 +25,6 @@ const range = [
   query('start', 'Instead of `prefix`: the first key that counts.', text),
   query('end', 'The first key behind the range.', text),
 ];
-const failures = { ...reading, ...problems('older-release') };
 /** Either the answers to all operations, or a problem with the request as a whole. */
 const results = (description: string) => ({
   description,
@@ -73,7 +72,7 @@ export const listOperations = {
       }),
       requestId,
     ],
-    responses: { '200': { description: 'The page.', content: json('KeyList') }, ...failures },
+    responses: { '200': { description: 'The page.', content: json('KeyList') }, ...reading },
   },
   delete: {
     operationId: 'deleteKeys',
@@ -86,7 +85,7 @@ export const listOperations = {
     ],
     responses: {
       '200': { description: 'How many were deleted, and whether that is all.', content: json('Deleted') },
-      ...failures,
+      ...reading,
       ...problems('outcome-unknown', 'disk-full'),
     },
   },
@@ -108,7 +107,7 @@ export const historyOperations = {
       query('values', 'With their values.', flag),
       requestId,
     ],
-    responses: { '200': { description: 'The versions.', content: json('History') }, ...failures },
+    responses: { '200': { description: 'The versions.', content: json('History') }, ...reading },
   },
 };
 
@@ -119,7 +118,7 @@ export const exportOperations = {
     parameters: [...range, requestId],
     responses: {
       '200': { description: 'NDJSON. The last line is `{"end":true,"rows":…}`.', content: lines },
-      ...failures,
+      ...reading,
     },
   },
 };
@@ -199,7 +198,7 @@ export const watchOperations = {
         description: 'Server-sent events `put`, `delete`, `live`, `reset` and `gap`; or one answer.',
         content: { 'text/event-stream': { schema: text }, ...json('Changes') },
       },
-      ...failures,
+      ...reading,
       ...problems('history-gone'),
     },
   },

@@ -55,7 +55,7 @@ export class HistoryEndpoint implements Endpoint<HistoryCall> {
 }
 
 function replyOf({ key, hasValues }: HistoryQuery, result: HistoryResult): Reply {
-  if (result.type === 'notApplied' || result.type === 'olderRelease') return failureReply(result);
+  if (result.type === 'notApplied') return failureReply(result);
   const { changes, nextSeq } = result.type === 'gone' ? { changes: [], nextSeq: 0 } : result;
   const versions = changes.map((change) => rowOf(change, hasValues));
   const after = nextSeq === 0 ? {} : { after: String(nextSeq) };

@@ -7,8 +7,6 @@ import type { Buffer } from 'node:buffer';
 import { KvorumError } from '../../../core/errors.js';
 import type { Limits } from '../../../core/limits.js';
 import type { Operation } from '../../../core/protocol/operation.js';
-import type { Store } from '../../ports.js';
-import { checkFormat } from '../transactions/transaction-endpoint.js';
 import { importRowIn, operationsOf, rowProblem } from './import-row.js';
 import type { ImportRow, RowCondition } from './import-row.js';
 import { NdjsonLines } from './ndjson-lines.js';
@@ -28,7 +26,6 @@ export interface RowSink {
 }
 
 export interface ImportOptions {
-  store: Store;
   limits: Limits;
   sink: RowSink;
   /** The file need not say that it is whole. */
@@ -99,7 +96,7 @@ export class ImportFile {
   }
 
   private rowOf(fields: Record<string, unknown>): ImportRow {
-    const { limits, sink, store } = this.options;
+    const { limits, sink } = this.options;
     let row: ImportRow;
     try {
       row = importRowIn(fields, `line ${this.lines}`, limits);
@@ -109,7 +106,6 @@ export class ImportFile {
     }
     if (row.isDeleted && sink.condition !== 'none')
       throw this.refusal(`line ${this.lines} deletes a key, which does not go with existing=`);
-    if (row.ttlMs !== null || row.owner !== null) checkFormat(store);
     return row;
   }
 

@@ -37,7 +37,7 @@ export function addImportRoute(app: Express, { store, limits, gate }: ImportServ
       throw new KvorumError('overloaded', 'Nothing was applied: this worker imports too much already.');
     const sink = compared ?? new PlainRows({ store, limits });
     const file = new ImportFile({
-      ...{ store, limits, sink, isPart },
+      ...{ limits, sink, isPart },
       permit: (operation) => gate?.check(visit, { type: 'row', operation }),
       audit: (operation) => {
         const audited = isDryRun ? readOf(operation.key) : operation;

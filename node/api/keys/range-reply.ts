@@ -44,13 +44,7 @@ export function listReply(
 }
 
 export function failureReply(failure: RangeFailure): Reply {
-  if (failure.type === 'notApplied')
-    return problemReply(errorCodeOf(failure.reason), `The keys could not be read: ${failure.detail}`);
-  const workers = failure.workers.join(', ');
-  return problemReply(
-    'older-release',
-    `Workers of an earlier release cannot do this yet: ${workers}. It works once they are upgraded.`,
-  );
+  return problemReply(errorCodeOf(failure.reason), `The keys could not be read: ${failure.detail}`);
 }
 
 export function jsonReply(body: object): Reply {

@@ -3,14 +3,14 @@ import { KvorumError } from '../../../core/errors.js';
 import type { Limits } from '../../../core/limits.js';
 import type { WriteOutcome } from '../../../core/protocol/operation.js';
 import type { Transaction, TransactionRow } from '../../../core/protocol/transaction.js';
-import { errorReply, problemReply } from '../../../platform/http/reply.js';
+import { problemReply } from '../../../platform/http/reply.js';
 import type { Reply } from '../../../platform/http/reply.js';
 import type { Client, Endpoint } from '../endpoint.js';
 import { formatVersion } from '../entity-tag.js';
 import type { RequestHead } from '../http/request-head.js';
 import type { SplitTarget } from '../key-path.js';
 import type { RangeServices } from '../keys/list-endpoint.js';
-import { checkFormat, operationOf } from '../transactions/transaction-endpoint.js';
+import { operationOf } from '../transactions/transaction-endpoint.js';
 import { failureReply, json, replayedField, resultOf, rowJson } from '../transactions/transaction-reply.js';
 import { parseClaim } from './claim-call.js';
 import type { ClaimCall } from './claim-call.js';
@@ -68,19 +68,14 @@ export class ClaimEndpoint implements Endpoint<ClaimCall> {
     const { queue, ttlMs, idempotencyKey } = call;
     const operations = [{ ...plain, type: 'claim', key: queue, by: ttlMs } as const];
     this.transact({ operations }, idempotencyKey, (outcome) => {
-      if (!(outcome instanceof KvorumError)) {
-        const result = resultOf(outcome);
-        const [job] = result?.rows ?? [];
-        if (outcome.type === 'applied' && job !== undefined) {
-          // An unscoped idempotency record has a checksum that can be forged, so it may name another queue.
-          if (!beginsWith(job.key, queue)) return done(problemReply('idempotency-key-reused', usedBefore));
-          if (outcome.replayed) return this.renewRepeated(call, job, done);
-          if (client.isGone && idempotencyKey === '') this.giveBack(job);
-          return done(claimReply(job, ttlMs, outcome));
-        }
-        return done(failureReply(outcome, result));
-      }
-      done(errorReply(outcome));
+      const result = resultOf(outcome);
+      const [job] = result?.rows ?? [];
+      if (outcome.type !== 'applied' || job === undefined) return done(failureReply(outcome, result));
+      // An unscoped idempotency record has a checksum that can be forged, so it may name another queue.
+      if (!beginsWith(job.key, queue)) return done(problemReply('idempotency-key-reused', usedBefore));
+      if (outcome.replayed) return this.renewRepeated(call, job, done);
+      if (client.isGone && idempotencyKey === '') this.giveBack(job);
+      done(claimReply(job, ttlMs, outcome));
     });
   }
 
@@ -93,7 +88,6 @@ export class ClaimEndpoint implements Endpoint<ClaimCall> {
     const operations = [{ ...plain, type: 'expire', key, by: ttlMs } as const];
     const conditions = [{ key, version, exists: true }];
     this.transact({ conditions, operations, reads: [key] }, '', (outcome) => {
-      if (outcome instanceof KvorumError) return done(errorReply(outcome));
       const result = resultOf(outcome);
       const [job] = result?.rows ?? [];
       if (outcome.type === 'applied' && job !== undefined)
@@ -114,15 +108,9 @@ export class ClaimEndpoint implements Endpoint<ClaimCall> {
   private transact(
     parts: Partial<Transaction>,
     idempotencyKey: string,
-    done: (outcome: WriteOutcome | KvorumError) => void,
+    done: (outcome: WriteOutcome) => void,
   ): void {
     const { store, limits, metrics } = this.services;
-    try {
-      checkFormat(store);
-    } catch (error) {
-      if (!(error instanceof KvorumError)) throw error;
-      return done(error);
-    }
     const transaction = { conditions: [], operations: [], reads: [], ...parts };
     store.write(operationOf(transaction, idempotencyKey, limits), (outcome) => {
       metrics.outcome('write', outcome);

@@ -2,15 +2,13 @@
 import { KvorumError } from '../../../core/errors.js';
 import type { Limits } from '../../../core/limits.js';
 import type { WriteOutcome } from '../../../core/protocol/operation.js';
-import { transactionFormat } from '../../../core/protocol/transaction.js';
 import type { Transaction, TransactionOperation } from '../../../core/protocol/transaction.js';
 import { errorReply, problemReply } from '../../../platform/http/reply.js';
 import type { Reply } from '../../../platform/http/reply.js';
 import type { Store } from '../../ports.js';
 import type { ApiMetrics } from '../api-metrics.js';
 import type { AppendCall, IncrementCall, LeaseCall, ReleaseCall, TimedReadCall } from '../kv-call.js';
-import { readReply } from '../kv-reply.js';
-import { checkFormat, operationOf } from './transaction-endpoint.js';
+import { operationOf } from './transaction-endpoint.js';
 import {
   appendReply,
   incrementReply,
@@ -58,15 +56,9 @@ export class KeyTransactions {
     );
   }
 
-  /** Answered like any linearizable read. Where no key can end yet, it is one. */
+  /** Reads a key and its remaining TTL in one read-only transaction. */
   timedRead({ read }: TimedReadCall, respond: (reply: Reply) => void): void {
-    const { store, metrics } = this.services;
     const { key } = read.operation;
-    if ((store.ring()?.formatVersion ?? 0) < transactionFormat)
-      return store.read(read.operation, (outcome) => {
-        metrics.outcome('read', outcome);
-        respond(readReply(read, outcome));
-      });
     const operations = [{ ...plain, type: 'left', key } as const];
     this.transact({ operations, reads: [key] }, '', respond, (outcome) =>
       respond(timedReadReply(read, outcome)),
@@ -115,7 +107,6 @@ export class KeyTransactions {
   ): void {
     const { store, limits, metrics } = this.services;
     try {
-      checkFormat(store);
       const transaction = { conditions: [], operations: [], reads: [], ...parts };
       store.write(operationOf(transaction, idempotencyKey, limits), (outcome) => {
         metrics.outcome('write', outcome);

@@ -8,9 +8,9 @@ import {
   transactionFormat,
 } from '../../../core/protocol/transaction.js';
 import type { WriteOperation } from '../../../core/protocol/operation.js';
+import { requireDataFormat } from '../../../core/ring/data-format.js';
 import { errorReply } from '../../../platform/http/reply.js';
 import type { Reply } from '../../../platform/http/reply.js';
-import type { Store } from '../../ports.js';
 import type { Endpoint } from '../endpoint.js';
 import type { RequestHead } from '../http/request-head.js';
 import type { RangeServices } from '../keys/list-endpoint.js';
@@ -66,7 +66,7 @@ export class TransactionEndpoint implements Endpoint<TransactionCall> {
     };
     try {
       const operation = operationOf(transaction, idempotencyKey, limits);
-      checkFormat(store);
+      requireDataFormat(store.ring(), transactionFormat);
       store.write(operation, (outcome) => {
         metrics.outcome('write', outcome);
         answer(transactionReply(transaction, outcome));
@@ -91,14 +91,4 @@ export function operationOf(
     throw new KvorumError('body-too-large', 'Nothing was applied: the transaction is too large.');
   const precondition = { type: 'none', versions: null } as const;
   return { type: 'transaction', key, value, contentType: '', precondition, idempotencyKey };
-}
-
-/** Throws `not-enabled` while a worker of an earlier release could have to read what it writes. */
-export function checkFormat(store: Store): void {
-  const ring = store.ring();
-  if (ring === null || ring.formatVersion >= transactionFormat) return;
-  throw new KvorumError(
-    'not-enabled',
-    'Nothing was applied: the store was upgraded, and can still go back to a release that does not know this. It is enabled once that time is over (--rollback-window).',
-  );
 }

@@ -12,6 +12,7 @@ import { hasTag, partitionOf } from '../../../core/ring/hash.js';
 import type { RingRecord, WorkerId } from '../../../core/ring/ring-record.js';
 import type { Clock, LocalReplicas } from '../../ports.js';
 import type { TurnBudget } from '../../turn-budget.js';
+import { unansweredText } from '../questions.js';
 import type { Questions, Unanswered } from '../questions.js';
 import { routeToPrimary, routeToVoter } from '../route.js';
 import { mergeParts } from './merge-parts.js';
@@ -60,7 +61,6 @@ export class Listing {
   private round = 0;
   private pauseMs = 0;
   private retryAt = Infinity;
-  private readonly olderWorkers = new Set<WorkerId>();
   private isOver = false;
 
   constructor(
@@ -175,8 +175,7 @@ export class Listing {
   }
 
   private unanswered(worker: WorkerId, partitions: Partitions, why: Unanswered): void {
-    if (why === 'olderRelease') this.olderWorkers.add(worker);
-    const detail = why === 'gone' ? `${worker} cannot be reached` : `${worker} has not answered in time`;
+    const detail = `${worker} ${unansweredText[why]}`;
     const reason = why === 'overloaded' ? 'overloaded' : 'unavailable';
     for (const { partition } of partitions) this.missing?.set(partition, { reason, detail });
     this.settled();
@@ -194,8 +193,7 @@ export class Listing {
   private settled(): void {
     this.asking -= 1;
     if (this.isOver || this.asking > 0) return;
-    if (this.olderWorkers.size > 0) this.finish({ type: 'olderRelease', workers: [...this.olderWorkers] });
-    else if (this.missing === null || this.missing.size > 0) this.pause();
+    if (this.missing === null || this.missing.size > 0) this.pause();
     else this.endRound();
   }
 

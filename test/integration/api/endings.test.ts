@@ -11,7 +11,6 @@ afterAll(() => api.stop());
 beforeEach(() => {
   api.store.rows.clear();
   api.store.refusal = null;
-  api.store.formatVersion = 2;
   api.store.baseSeq = 0;
 });
 
@@ -41,8 +40,6 @@ describe('how long a key has', () => {
     ] as const)
       expect((await get(key, query)).headers.has('Kvorum-Expires-In')).toBe(false);
     expect((await problemIn('GET', kvPath, await get('absent', '?expires=true'))).status).toBe(404);
-    api.store.formatVersion = 1;
-    expect(await textOf(await get('settled', '?expires=true'))).toBe('bob');
   });
 
   it('stays as it is where a value is replaced with ttl=keep', async () => {

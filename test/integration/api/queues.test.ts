@@ -23,7 +23,6 @@ beforeEach(() => {
   api.store.rows.clear();
   api.store.watches.length = 0;
   api.store.writes.length = 0;
-  api.store.formatVersion = 2;
 });
 
 const post = (path: string, headers: Record<string, string> = {}, body?: string) =>
@@ -178,12 +177,6 @@ describe('a queue', () => {
     const { key = '', version = '' } = await claim();
     await checkReply('POST', kvPath, await post(`/v1/kv/${key}?release=5`, { 'If-Match': `"${version}"` }));
     expect((await claim()).status).toBe(204);
-  });
-
-  it('is enabled once every release that may read it knows it', async () => {
-    api.store.formatVersion = 1;
-    expect(await problemIn('POST', '/v1/kv', await append('x'))).toMatchObject({ code: 'not-enabled' });
-    expect(await problemIn('POST', '/v1/claim', await ask('prefix={jobs}/'))).toMatchObject({ status: 501 });
   });
 });
 

@@ -101,7 +101,6 @@ describe('a transaction', () => {
     api.store.formatVersion = 1;
     const problem = await problemIn('POST', '/v1/txn', await transact({ do: [put('a')] }));
     expect(problem).toMatchObject({ status: 501, code: 'not-enabled' });
-    expect((await increment('n', 'increment=1')).status).toBe(501);
   });
 });
 

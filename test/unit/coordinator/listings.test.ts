@@ -29,7 +29,6 @@ class Cluster {
   readonly gateways = new Map<WorkerId, Gateway>();
   readonly refusing = new Set<WorkerId>();
   readonly silent = new Set<WorkerId>();
-  readonly older = new Set<WorkerId>();
   private readonly partitions = new Map<number, Map<string, ModelRow>>();
   private readonly work: (() => void)[] = [];
   private readonly ring: RingRecord;
@@ -68,7 +67,6 @@ class Cluster {
       send: (peer, message) => this.send(id, peer, message),
       isConnected: () => true,
       defer: (run) => this.work.push(run),
-      takesQuestions: (peer) => !this.older.has(peer),
       checksum: () => 0,
     });
   }
@@ -142,7 +140,7 @@ class Cluster {
     this.gateways.get('a')?.list(query, (result) => results.push(result));
     this.pass(defaultLimits.requestDeadlineMs + 1_000);
     expect(results).toHaveLength(1);
-    return results[0] ?? { type: 'olderRelease', workers: [] };
+    return results[0] ?? { type: 'notApplied', reason: 'unavailable', detail: 'no result' };
   }
 }
 
@@ -220,12 +218,6 @@ describe('workers that do not answer', () => {
     cluster.refusing.clear();
     cluster.silent.add('c');
     expect(cluster.ask()).toMatchObject({ type: 'notApplied', reason: 'unavailable' });
-  });
-
-  it('are named if their release is too old', () => {
-    const cluster = new Cluster(keys);
-    cluster.older.add('c');
-    expect(cluster.ask()).toEqual({ type: 'olderRelease', workers: ['c'] });
   });
 
   it('are asked again when they are back', () => {

@@ -7,7 +7,7 @@ function asked() {
   const sent: PeerMessage[] = [];
   const send = (_peer: string, message: PeerMessage) => void sent.push(message);
   const clock = { now: () => 0, wall: () => 0 };
-  const questions = new Questions({ clock, send, isConnected: () => true, isAble: () => true });
+  const questions = new Questions({ clock, send, isConnected: () => true });
   questions.answer('number', (body, answer) => {
     decode(u32, body);
     answer(body);

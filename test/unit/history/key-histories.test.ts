@@ -34,7 +34,7 @@ class Voters {
     for (const id of Object.keys(baseSeqs)) {
       const isConnected = (peer: WorkerId) => !this.away.has(peer);
       const send = (peer: WorkerId, message: PeerMessage) => this.questions.get(peer)?.message(id, message);
-      const questions = new Questions({ clock, isConnected, send, isAble: () => true });
+      const questions = new Questions({ clock, isConnected, send });
       this.questions.set(id, questions);
       const options = { id, clock, isConnected, questions, local: this.replicaOf(id) };
       this.histories.set(id, new KeyHistories(options, defaultLimits));
