@@ -45,6 +45,8 @@ export const ruleTexts = {
   'cut-partitions-bound-the-page':
     'a page ends where the first partition that was cut short ends, whatever the others hold',
   'more-time-is-heard': 'a key ends only if it is still due when its end is written',
+  'ttl-clock-is-persisted':
+    'a partition with pending TTLs records its clock, so a restart does not reset them',
   'one-holder-for-a-job': 'a job that somebody holds is handed out to nobody else, whoever was primary then',
   'claims-are-versions':
     'a job has another version with each claim, so nobody finishes it who does not hold it',

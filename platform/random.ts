@@ -1,11 +1,11 @@
 /** Randomness for identities and for spreading out retries. */
-import { randomBytes } from 'node:crypto';
+import { Buffer } from 'node:buffer';
 
 const idBytes = 16;
 
 /** 128 random bits, hexadecimal: for clusters, stores and runs of a process. */
 export function randomId(): string {
-  return randomBytes(idBytes).toString('hex');
+  return crypto.getRandomValues(Buffer.alloc(idBytes)).toString('hex');
 }
 
 /** `base` plus or minus up to `spread` of it (0 to 1), so that many do not retry in step. */

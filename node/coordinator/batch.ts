@@ -4,10 +4,9 @@
  */
 import type { Operation, ReadOutcome, WriteOutcome } from '../../core/protocol/operation.js';
 import { keyText } from '../../core/protocol/entry.js';
+import { thresholds } from '../../core/thresholds.js';
 import type { Store } from '../ports.js';
 
-/** Writes in flight; a partition takes some thousand. */
-const inFlightMax = 256;
 /** A read brings a value of unknown size: it counts as so many writes. */
 const readWeight = 8;
 
@@ -43,7 +42,7 @@ export class Batch {
   private goOn(): void {
     if (this.isGoingOn) return;
     this.isGoingOn = true;
-    while (this.inFlight < inFlightMax) {
+    while (this.inFlight < thresholds.batchWritesInFlight) {
       const index = this.ready.shift() ?? this.takeNext();
       if (index === null) break;
       this.perform(index);

@@ -14,6 +14,7 @@ import type { Checksum } from '../../core/protocol/entry.js';
 import type { PeerMessage } from '../../core/protocol/peer-message.js';
 import type { WorkerId } from '../../core/ring/ring-record.js';
 import type { RingRecord } from '../../core/ring/ring-record.js';
+import { thresholds } from '../../core/thresholds.js';
 import type { Store, Watch, WatchRequest, WatchSink } from '../ports.js';
 import { ExpiryKeeper } from '../expiry/expiry-keeper.js';
 import { KeyHistories } from '../history/key-histories.js';
@@ -30,9 +31,6 @@ export interface GatewayOptions extends CoordinatorOptions {
   checksum: Checksum;
 }
 
-/** Of listings, in one turn of the event loop: about, in microseconds. */
-const listingPerTurn = 1_500;
-
 export class Gateway implements Store {
   private readonly coordinator: Coordinator;
   private readonly expiry: ExpiryKeeper;
@@ -47,7 +45,7 @@ export class Gateway implements Store {
     const local = this.expiry.replicas;
     this.coordinator = new Coordinator({ ...options, local });
     this.questions = new Questions({ clock, send, isConnected });
-    const turns = new TurnBudget(listingPerTurn, defer);
+    const turns = new TurnBudget(thresholds.listingCostPerIteration, defer);
     const questions = this.questions;
     this.listings = new Listings({ id, clock, local, isConnected, questions, turns }, limits);
     this.histories = new KeyHistories({ id, clock, local, isConnected, questions }, limits);

@@ -9,15 +9,12 @@ import { jobOfClaim } from '../../core/protocol/queue.js';
 import { encodeTransaction } from '../../core/protocol/transaction.js';
 import type { TransactionOperation } from '../../core/protocol/transaction.js';
 import type { WorkerId } from '../../core/ring/ring-record.js';
+import { thresholds } from '../../core/thresholds.js';
 import type { Clock, LocalReplicas } from '../ports.js';
 import { ClockCheckpoints } from './clock-checkpoints.js';
 import { firstRows } from './first-rows.js';
 import { TiedKeys } from './tied-keys.js';
 
-/** Ended together. */
-const endedAtOnce = 200;
-/** A job that is free again is written anew, so its value is read for that. */
-const claimsAtOnce = 25;
 const retryMs = 500;
 /** A deadline is met by up to so much late, so that many are met together. */
 const patienceMs = 100;
@@ -126,7 +123,7 @@ export class ExpiryKeeper {
     this.looked.add(partition);
     // Its own replica has all that was committed; the primary looks once more before it ends anything.
     const range = { start: dueKey(0, nothing), end: dueKey(Number.MAX_SAFE_INTEGER, nothing) };
-    const read = { range, consistency: 'eventual', limit: endedAtOnce } as const;
+    const read = { range, consistency: 'eventual', limit: thresholds.expiredKeysPerWrite } as const;
     firstRows(this.local, partition, epoch, read, (outcome) => {
       if (outcome.type === 'notApplied') return this.lookWithin(partition, retryMs);
       const deadlines = outcome.rows.map(({ key }) => parseDueKey(key));
@@ -150,8 +147,8 @@ export class ExpiryKeeper {
       else claims.push({ ...plain, type: 'release', key: job, by: at });
     }
     const together = keys.length > 0 ? [keys] : [];
-    for (let at = 0; at < claims.length; at += claimsAtOnce)
-      together.push(claims.slice(at, at + claimsAtOnce));
+    for (let at = 0; at < claims.length; at += thresholds.expiredClaimsPerWrite)
+      together.push(claims.slice(at, at + thresholds.expiredClaimsPerWrite));
     let left = together.length;
     let isDone = true;
     for (const operations of together)

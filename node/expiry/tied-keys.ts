@@ -10,6 +10,7 @@ import { encodeTransaction, transactionOf } from '../../core/protocol/transactio
 import type { Transaction, TransactionOperation } from '../../core/protocol/transaction.js';
 import { ownersIn } from '../../core/replication/primary/ties.js';
 import type { Owner } from '../../core/replication/primary/ties.js';
+import { thresholds } from '../../core/thresholds.js';
 import type { Clock, LocalReplicas } from '../ports.js';
 import { firstRows } from './first-rows.js';
 
@@ -18,8 +19,6 @@ type Done = (outcome: WriteOutcome) => void;
 /** `done`: more can end at once. `later`: what has to end first is on its way. */
 type Ended = (progress: 'done' | 'later' | NotApplied) => void;
 
-/** Ended together. */
-const groupMax = 200;
 /** After this it is refused: whoever asked may ask again. */
 const patienceMs = 5_000;
 const nothing = new Uint8Array(0);
@@ -50,7 +49,11 @@ export class TiedKeys {
     if (this.inFlight.has(partition)) return;
     const seen = this.tiesSeen;
     // Its own replica has all that was committed before it began to serve.
-    const read = { range: allTies, consistency: 'eventual', limit: groupMax } as const;
+    const read = {
+      range: allTies,
+      consistency: 'eventual',
+      limit: thresholds.dependentKeysPerWrite,
+    } as const;
     firstRows(this.local, partition, epoch, read, (outcome) => {
       const isFree = outcome.type === 'found' && outcome.rows.length === 0;
       if (isFree && this.tiesSeen === seen) this.free.add(partition);
@@ -103,7 +106,7 @@ export class TiedKeys {
   private endTied(partition: number, epoch: number, owners: readonly Owner[], done: Ended): void {
     const group: Group = { conditions: [], operations: [], reads: [] };
     const gather = ([owner, ...others]: readonly Owner[]): void => {
-      const room = groupMax - group.operations.length;
+      const room = thresholds.dependentKeysPerWrite - group.operations.length;
       if (owner === undefined || room <= 0) return this.submit(partition, epoch, group, done);
       const read = { range: tiesOf(owner.key), consistency, limit: room + 1 };
       firstRows(this.local, partition, epoch, read, (outcome) => {

@@ -18,6 +18,7 @@ import { routeToPrimary, routeToVoter } from '../route.js';
 import { mergeParts } from './merge-parts.js';
 import { PartitionsPage } from './partitions-page.js';
 import type { RangeQuery, RangeResult } from '../../../core/protocol/range-query.js';
+import { thresholds } from '../../../core/thresholds.js';
 
 export interface ListingOptions {
   id: WorkerId;
@@ -29,8 +30,6 @@ export interface ListingOptions {
 }
 
 export const rangeKind = 'range';
-/** Of one answer between workers: replication shares the stream. */
-const answerBytesMax = 1024 * 1024;
 const patienceMs = 1_000;
 const pauseFirstMs = 25;
 const pauseMaxMs = 200;
@@ -170,7 +169,7 @@ export class Listing {
       ...{ partitions, wanted, isReverse, consistency, prefix, delimiter },
       ...this.range,
       limit,
-      bytesMax: Math.min(answerBytesMax, bytesMax - this.bytes),
+      bytesMax: Math.min(thresholds.listingResponseBytes, bytesMax - this.bytes),
     };
   }
 

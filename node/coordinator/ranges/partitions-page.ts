@@ -11,6 +11,7 @@ import type { NotApplied } from '../../../core/protocol/operation.js';
 import { cutPart } from '../../../core/protocol/range-read.js';
 import type { RangeAnswer, RangeQuestion, RangeRead, RangeRow } from '../../../core/protocol/range-read.js';
 import { partitionOf } from '../../../core/ring/hash.js';
+import { thresholds } from '../../../core/thresholds.js';
 import type { LocalReplicas } from '../../ports.js';
 import type { TurnBudget } from '../../turn-budget.js';
 import { mergeParts } from './merge-parts.js';
@@ -21,8 +22,6 @@ import { readValues } from './read-values.js';
 /** More than an even share, so that one look is enough most of the time. */
 const spareShare = 1.5;
 const spareRows = 3;
-/** Partitions whose first keys are read at once. */
-const togetherMax = 32;
 /** About, in microseconds. */
 const togetherCost = 10;
 const stepCost = 20;
@@ -63,9 +62,9 @@ export class PartitionsPage {
 
   /** What all are asked for first is the same, and the table reads it together. */
   private lookAtAll(read: RangeRead, from: number): void {
-    for (let at = from; at < this.runs.length; at += togetherMax) {
+    for (let at = from; at < this.runs.length; at += thresholds.listingPartitionsPerStep) {
       if (this.turns.isSpent) return this.turns.wait(() => this.lookAtAll(read, at));
-      const runs = this.runs.slice(at, at + togetherMax);
+      const runs = this.runs.slice(at, at + thresholds.listingPartitionsPerStep);
       const asked = { ...read, together: runs.map(({ partition }) => partition) };
       for (const run of runs) this.lookAt(run, asked);
       this.turns.spend(runs.length * (togetherCost + rowCost * read.limit));
