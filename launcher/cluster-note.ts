@@ -2,17 +2,17 @@
  * What a data folder notes of its cluster, and how that and the wishes of a new start go together. A number
  * that nobody asked for is no decision: the next start may find more workers.
  */
-import { replicationFactorOf, safeReplicationFactor } from '../core/ring/replication-factor.js';
+import { replicationFactorOf } from '../core/ring/replication-factor.js';
 
 export interface ClusterNote {
   formatVersion: 1;
   clusterId: string;
   /** Fixed once the folder holds data. */
   partitions: number;
-  /** Of the last start. Release 0.1.0 reads nothing but these four. */
+  /** The replication factor of the last start. */
   replicationFactor: number;
-  /** Somebody asked for that factor. Missing where 0.1.0 wrote the note last. */
-  replicationFactorChosen?: boolean;
+  /** Whether the user set that factor explicitly. */
+  replicationFactorChosen: boolean;
 }
 
 /** What the person at the terminal asked for; null where nothing was said. */
@@ -65,12 +65,8 @@ export function agreeOn(facts: FolderFacts, wanted: WantedCluster): Agreement {
   return { type: 'agreed', note };
 }
 
-/**
- * Null if it follows the workers. What 0.1.0 noted may have been its default, unless no default is as great.
- */
+/** Returns the replication factor that the user set, or null if it follows the number of workers. */
 function chosenFactor(wanted: number | null, found: ClusterNote | null): number | null {
   if (wanted !== null) return wanted === 0 ? null : wanted;
-  if (found === null) return null;
-  const isChosen = found.replicationFactorChosen ?? found.replicationFactor > safeReplicationFactor;
-  return isChosen ? found.replicationFactor : null;
+  return found?.replicationFactorChosen === true ? found.replicationFactor : null;
 }

@@ -7,6 +7,7 @@
  */
 import { existsSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
+import { safeReplicationFactor } from '../core/ring/replication-factor.js';
 import { keyFileOf } from './cluster-key.js';
 import { homeOfFolder } from './home.js';
 import { folderRefusal, prepareFolder } from '../platform/data-folder.js';
@@ -206,7 +207,15 @@ function noteFromRing(folder: string): ClusterNote | null {
     const { clusterId, partitionCount: partitions, replicationFactor } = ring ?? {};
     const isWhole = Number.isSafeInteger(partitions) && Number.isSafeInteger(replicationFactor);
     if (typeof clusterId !== 'string' || !isWhole) return null;
-    return { formatVersion: 1, clusterId, partitions, replicationFactor } as ClusterNote;
+    // The default never exceeds the safe factor, so a larger one was set explicitly.
+    const replicationFactorChosen = Number(replicationFactor) > safeReplicationFactor;
+    return {
+      formatVersion: 1,
+      clusterId,
+      partitions,
+      replicationFactor,
+      replicationFactorChosen,
+    } as ClusterNote;
   } catch {
     // It is looked at because something else is missing: the controller says what is wrong with it.
     return null;

@@ -102,14 +102,7 @@ const program = {
 
 /** What is wrong with these values, in sentences. */
 export function workerProblems(values: WorkerValues): string[] {
-  // A pod that says nothing of a key was made by an operator from before there were keys, in the middle of an
-  // upgrade: the worker speaks in plain with the others until the next operator has replaced it.
-  const isPod = process.env.KUBERNETES_SERVICE_HOST !== undefined;
-  const problems = [
-    ...limitsOf(values).problems,
-    ...(isPod ? [] : keyProblems(values)),
-    ...tlsProblems(values),
-  ];
+  const problems = [...limitsOf(values).problems, ...keyProblems(values), ...tlsProblems(values)];
   const required = { '--id': values.id, '--cluster-id': values.clusterId, '--data-dir': values.dataDir };
   for (const [name, value] of Object.entries(required)) {
     if (value === null) problems.push(`${name} must be given`);

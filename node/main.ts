@@ -57,7 +57,7 @@ import { prepareFolder } from '../platform/data-folder.js';
 import { randomId } from '../platform/random.js';
 import { StartRefusal } from '../platform/start-refusal.js';
 import { Shutdown } from '../platform/shutdown.js';
-import { admissionOf } from '../platform/stream/admission.js';
+import { watchKeyFile } from '../platform/stream/key-file.js';
 import { ClusterKeyError } from '../platform/stream/cluster-keys.js';
 import { streamSettings } from '../platform/stream/framed-stream.js';
 import { StreamMetrics } from '../platform/stream/stream-metrics.js';
@@ -66,7 +66,7 @@ import { startTracer } from '../platform/traces/start-tracer.js';
 import type { Tracer } from '../platform/traces/tracer.js';
 import type { WorkerConfiguration } from './config.js';
 import type { RingRecord } from '../core/ring/ring-record.js';
-import type { Admission } from '../platform/stream/carrier.js';
+import type { ClusterKeys } from '../platform/stream/cluster-keys.js';
 import type { Api } from './api/api.js';
 import type { Store } from './storage/open-store.js';
 
@@ -111,7 +111,7 @@ try {
 async function run({ clusterId, warnings }: WorkerConfiguration): Promise<void> {
   for (const warning of warnings) logger.warn('setting ignored', { warning });
   prepareFolder(configuration.dataDir, /^(lock|log|table)\.db(-wal|-shm)?$/);
-  const admission = admissionOf(values, logger);
+  const keys = watchKeyFile(values.clusterKeyFile, logger);
   const clock = new SystemClock();
   const endOfTick = new EndOfTick();
   const metrics = new Metrics({ enabled: values.metrics, perPartition: values.metricsPerPartition });
@@ -126,7 +126,7 @@ async function run({ clusterId, warnings }: WorkerConfiguration): Promise<void> 
   const streamMetrics = new StreamMetrics(metrics);
   const streams = {
     self: { role: 'worker' as const, clusterId, id, storeId, bootCount, runId, pid: process.pid },
-    admission,
+    keys,
     settings: streamSettings(limits, clock, endOfTick, streamMetrics.traffic),
     connectTimeoutMs: limits.peerConnectMs,
     helloTimeoutMs: limits.peerSilentMs,
@@ -175,7 +175,7 @@ async function run({ clusterId, warnings }: WorkerConfiguration): Promise<void> 
   const ticks = tickerOf(worker, gateway);
   const inbox: SharedInbox = new SharedInbox(worker, gateway, () => ticks.wake());
   const own = { runId, store, worker, gateway, restorer };
-  const parts = { ...own, ticks, peers, controllers, tracer, admission };
+  const parts = { ...own, ticks, peers, controllers, tracer, keys };
   await serve(parts, new TcpListener(streams, peers, controllers), clock, metrics);
 }
 
@@ -201,7 +201,7 @@ interface Parts {
   restorer: StoreRestorer;
   tracer: Tracer | null;
   /** How processes of the cluster speak with each other. */
-  admission: Admission;
+  keys: ClusterKeys;
 }
 
 async function serve(
@@ -210,8 +210,7 @@ async function serve(
   clock: SystemClock,
   metrics: Metrics,
 ): Promise<void> {
-  const { runId, store, worker, gateway, ticks, peers, tracer, admission } = parts;
-  const { keys } = admission;
+  const { runId, store, worker, gateway, ticks, peers, tracer, keys } = parts;
   const tls = tlsOf(values, keys, logger, rejected);
   const gate = gateOf(values, { keys, kept: keptAccess, metrics, logger, rejected, tls, worker });
   let leaving = false;
@@ -231,7 +230,7 @@ async function serve(
     isClosed: () => gate.isClosed,
     tls,
     rejected,
-    admission,
+    keys,
     attempts,
     now: () => clock.now(),
     activity: { worker: id, run: runId, folder: configuration.dataDir, latency, wall: () => clock.wall() },

@@ -47,7 +47,7 @@ import { prepareFolder } from '../platform/data-folder.js';
 import { randomId } from '../platform/random.js';
 import { StartRefusal } from '../platform/start-refusal.js';
 import { Shutdown } from '../platform/shutdown.js';
-import { admissionOf } from '../platform/stream/admission.js';
+import { watchKeyFile } from '../platform/stream/key-file.js';
 import { ClusterKeyError } from '../platform/stream/cluster-keys.js';
 import { streamSettings } from '../platform/stream/framed-stream.js';
 import { StreamMetrics } from '../platform/stream/stream-metrics.js';
@@ -95,7 +95,13 @@ function connectingOf(
   metrics: StreamMetrics,
 ) {
   const settings = streamSettings(limits, clock, new EndOfTick(), metrics.traffic);
-  return { admission: admissionOf(values, logger), settings, ...handshakeTimes(limits), logger, metrics };
+  return {
+    keys: watchKeyFile(values.clusterKeyFile, logger),
+    settings,
+    ...handshakeTimes(limits),
+    logger,
+    metrics,
+  };
 }
 
 async function runLocally(
@@ -143,7 +149,7 @@ async function runLocally(
     active: () => id,
     backup: () => backupHealth(measurements, timers.wall()),
   };
-  const askWorker = askWorkerAs(connecting.admission);
+  const askWorker = askWorkerAs(connecting.keys);
   const page = localPage(dataDir, { streamId: runId, source: seen, askWorker, timers });
   const facts = { counts: () => controller.status().partitions, isMissed: () => controller.ring() !== null };
   const events = new ClusterEvents(timers, facts, page.tell);
@@ -153,7 +159,7 @@ async function runLocally(
     measurements,
     now: () => clock.now(),
   });
-  const backups = { clusterId, ...backupsOf(controller, values, timers, measurements, connecting.admission) };
+  const backups = { clusterId, ...backupsOf(controller, values, timers, measurements, connecting.keys) };
   const source = { ...sourceOf(controller, links), backup: seen.backup };
   const shown = { source, viewers: page.viewers, doors: values, backups };
   const server = createStatusServer({ id, metrics, logger, ...shown });
@@ -181,7 +187,6 @@ function sourceOf(controller: Controller, links: TcpLinks): StatusSource {
 
 /** It goes on from what the controller before it has told. */
 function localPage(dataDir: string, options: LivePageOptions): LivePage {
-  // Its name is that of a file which earlier releases expect there.
   const told = new EventFile(path.join(dataDir, `${ringFile}.events`));
   const page = new LivePage({ ...options, keep: (events) => told.write(events) });
   page.recall(told.read());
@@ -282,7 +287,6 @@ async function runOnKubernetes(values: OperatorValues, logger: Logger): Promise<
     defaultImage: values.workerImage,
     leaseDurationMs: values.leaseDurationMs,
     leaseRetryMs: values.leaseRetryMs,
-    plainGraceMs: values.plainGraceMs,
     limits,
     createLinks: linksFactory(logger, new StreamMetrics(metrics)),
     watchProcess,
@@ -311,7 +315,7 @@ async function runOnKubernetes(values: OperatorValues, logger: Logger): Promise<
       active: () => operator.active(),
       backup,
     },
-    askWorker: askWorkerAs(operator.admission),
+    askWorker: askWorkerAs(operator.keys),
     timers,
   }).rememberWorkers();
   const shown = { viewers: page.viewers, doors: values };
@@ -342,7 +346,7 @@ function operatorSource(operator: KubernetesOperator): StatusSource {
 /** The operator makes a controller, with streams of its own, each time that it becomes the active one. */
 function linksFactory(logger: Logger, metrics: StreamMetrics): ControllerHostOptions['createLinks'] {
   const clock = new SystemClock();
-  return (id, cluster, limits, inbox, admission) =>
+  return (id, cluster, limits, inbox, keys) =>
     new TcpLinks(
       {
         self: {
@@ -354,7 +358,7 @@ function linksFactory(logger: Logger, metrics: StreamMetrics): ControllerHostOpt
           runId: formatRunId(randomId(), cluster.home, ownAbilities),
           pid: process.pid,
         },
-        admission,
+        keys,
         settings: streamSettings(limits, clock, new EndOfTick(), metrics.traffic),
         ...handshakeTimes(limits),
         logger,

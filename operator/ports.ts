@@ -37,7 +37,7 @@ export interface RingStore {
   load(done: (result: LoadOutcome) => void): void;
   /**
    * Replaces the document if it is still at `expected`; creates it if `expected` is null and there is none.
-   * `notes` are kept beside the record, in a place that earlier releases leave out.
+   * `notes` are stored in the same document as the record.
    */
   swap(
     expected: Revision | null,

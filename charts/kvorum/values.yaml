@@ -53,9 +53,6 @@ cluster:
   # The backup that a new store is made from: {target: {s3: {bucket: acme, prefix: kvorum}}, credentials: {secretName: kv-backup}},
   # or {target: {claim: {name: backups}}}. It counts only while there is no store, so it can stay; see docs/backup.md.
   restore: {}
-  # true: processes without the cluster key get in too. Set it, and wait for the rollout, before you go back to a release from
-  # before there were keys; see docs/security.md.
-  plainStreams: false
   # lease: a primary answers reads at once. confirmed: it asks a quorum first, which is slower, and right even where virtual
   # machines are paused without noticing (live migration, snapshots with memory); see docs/architecture.md, "A read".
   reads: lease
@@ -63,8 +60,8 @@ cluster:
   # Empty: none can be made. What is written since follows each minute: {log: {every: 60s, keep: 7d}}. See docs/backup.md.
   # With {encryption: {recipients: [age1…]}} only you can read them.
   backup: {}
-  # How clients get in. Where nothing is said, a new store asks for a token and TLS, and one that was open stays open;
-  # see docs/security.md. kubectl port-forward needs neither.
+  # Client authentication and TLS. By default clients need a token and TLS; kubectl port-forward needs neither.
+  # See docs/security.md.
   clients:
     # open: whoever reaches the store may do everything. observe: the same, and it is told who would be refused.
     # enforce: only who has a right to it.

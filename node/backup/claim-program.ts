@@ -5,7 +5,7 @@ import { integer, text } from '../../platform/configuration/setting.js';
 import { listenOn } from '../../platform/listen.js';
 import { createLogger, newLogCounts } from '../../platform/logger.js';
 import { endOnFailure, readSettings, stopOnSignals } from '../../platform/program.js';
-import { admissionOf } from '../../platform/stream/admission.js';
+import { watchKeyFile } from '../../platform/stream/key-file.js';
 import { createClaimServer } from './claim-server.js';
 import { FolderTarget } from './folder-target.js';
 
@@ -28,7 +28,7 @@ const { values } = readSettings(program, settings, keyProblems);
 const { folder, host, logLevel: level, logFormat: format } = values;
 const logger = createLogger({ level, format, fields: { name: 'volume' }, counts: newLogCounts() });
 endOnFailure(logger);
-const server = createClaimServer(new FolderTarget(folder), admissionOf(values, logger));
+const server = createClaimServer(new FolderTarget(folder), watchKeyFile(values.clusterKeyFile, logger));
 const port = await listenOn(server, host, values.port);
 logger.info('the volume is handed out', { folder, host, port });
 // When the cluster is deleted, this pod terminates with the workers, which still write a final restore point.

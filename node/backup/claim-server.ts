@@ -11,7 +11,7 @@ import { createServer as createNetServer } from 'node:net';
 import type { Server } from 'node:net';
 import { finished, pipeline } from 'node:stream/promises';
 import { accept } from '../../platform/stream/carrier.js';
-import type { Admission } from '../../platform/stream/carrier.js';
+import type { ClusterKeys } from '../../platform/stream/cluster-keys.js';
 import type { FolderTarget } from './folder-target.js';
 import { TargetFailure } from './target.js';
 import type { FailureKind, StoredFile } from './target.js';
@@ -29,12 +29,12 @@ export function kindOfStatus(status: number): FailureKind {
   return status >= 500 ? 'unreachable' : 'refused';
 }
 
-export function createClaimServer(folder: FolderTarget, admission: Admission): Server {
+export function createClaimServer(folder: FolderTarget, keys: ClusterKeys): Server {
   const options = { requestTimeout: requestMs };
   const server = createServer(options, (request, response) => void serve(folder, request, response));
   return createNetServer((socket) => {
     const refuse = () => socket.destroy();
-    accept(socket, admission, handshakeMs, (carrier) => server.emit('connection', carrier), refuse);
+    accept(socket, keys, handshakeMs, (carrier) => server.emit('connection', carrier), refuse);
   });
 }
 

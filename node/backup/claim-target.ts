@@ -10,8 +10,8 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { isSafePath } from '../../core/backup/names.js';
 import { describeTarget } from '../../core/backup/target-spec.js';
 import type { ClaimPlace } from '../../core/backup/target-spec.js';
-import { carriersOf, dial } from '../../platform/stream/carrier.js';
-import type { Admission, Carrier } from '../../platform/stream/carrier.js';
+import { dial } from '../../platform/stream/carrier.js';
+import type { ClusterKey, ClusterKeys } from '../../platform/stream/cluster-keys.js';
 import { KeyFile } from '../../platform/stream/key-file.js';
 import { kindOfStatus } from './claim-server.js';
 import { TargetFailure } from './target.js';
@@ -23,12 +23,15 @@ const silenceMs = 30_000;
 const triesMax = 6;
 const firstPauseMs = 500;
 
-/** As the worker has it, of which this is a child. @throws TargetFailure */
-export function claimAdmission(environment: NodeJS.ProcessEnv = process.env): Admission {
+/**
+ * Reads the cluster key from the file that the parent worker names in the environment.
+ *
+ * @throws {@link TargetFailure} if no key file is set.
+ */
+export function inheritedClusterKeys(environment: NodeJS.ProcessEnv = process.env): ClusterKeys {
   const file = environment.KVORUM_CLUSTER_KEY_FILE ?? '';
-  if (file !== '') return { keys: new KeyFile(file), allowsPlain: false };
-  const reason = 'a volume is handed out under the key of the cluster, which this worker does not have yet';
-  throw new TargetFailure('refused', reason);
+  if (file !== '') return new KeyFile(file);
+  throw new TargetFailure('refused', 'a backup volume requires the cluster key: set KVORUM_CLUSTER_KEY_FILE');
 }
 
 export class ClaimTarget implements Target {
@@ -37,7 +40,7 @@ export class ClaimTarget implements Target {
 
   constructor(
     private readonly place: ClaimPlace,
-    private readonly admission: Admission,
+    private readonly clusterKeys: ClusterKeys,
   ) {
     this.description = describeTarget({ claim: place });
     const folder = place.folder.replace(/^\/+|\/+$/g, '');
@@ -100,10 +103,10 @@ export class ClaimTarget implements Target {
 
   private async askOnce(method: string, pathname: string, content?: Uint8Array): Promise<IncomingMessage> {
     let cause: unknown;
-    for (const carrier of carriersOf(this.admission)) {
+    for (const key of this.clusterKeys.all) {
       let answer: IncomingMessage;
       try {
-        answer = await this.send(carrier, method, pathname, content);
+        answer = await this.send(key, method, pathname, content);
       } catch (error) {
         // The key may be changing.
         cause = error;
@@ -118,7 +121,7 @@ export class ClaimTarget implements Target {
   }
 
   private async send(
-    carrier: Carrier,
+    key: ClusterKey,
     method: string,
     pathname: string,
     content: Uint8Array | undefined,
@@ -127,7 +130,7 @@ export class ClaimTarget implements Target {
     const sent = request({
       ...{ method, path: pathname },
       headers: { Host: host, 'Content-Length': content?.length ?? 0 },
-      createConnection: () => dial({ host, port }, carrier),
+      createConnection: () => dial({ host, port }, key),
     });
     sent.setTimeout(silenceMs, () => sent.destroy(new Error('it says nothing')));
     const answered = once(sent, 'response') as Promise<[IncomingMessage]>;

@@ -1,6 +1,6 @@
 /** The target that a text or a message names. The S3 client is large, and loaded only where it is used. */
 import type { TargetSpec } from '../../core/backup/target-spec.js';
-import { ClaimTarget, claimAdmission } from './claim-target.js';
+import { ClaimTarget, inheritedClusterKeys } from './claim-target.js';
 import { FolderTarget } from './folder-target.js';
 import { KeyedTarget, keysFor } from './keyed-target.js';
 import type { Target } from './target.js';
@@ -13,7 +13,7 @@ export async function openTarget(spec: TargetSpec): Promise<Target> {
 
 async function openPlace(spec: TargetSpec): Promise<Target> {
   if ('folder' in spec) return new FolderTarget(spec.folder);
-  if ('claim' in spec) return new ClaimTarget(spec.claim, claimAdmission());
+  if ('claim' in spec) return new ClaimTarget(spec.claim, inheritedClusterKeys());
   const { S3Target } = await import('./s3-target.js');
   return new S3Target(spec.s3);
 }

@@ -3,7 +3,7 @@
  * One question, with little patience; whoever asks has a view of its own to fall back on.
  */
 import { askProcess } from '../../platform/http/ask-process.js';
-import type { Admission } from '../../platform/stream/carrier.js';
+import type { ClusterKeys } from '../../platform/stream/cluster-keys.js';
 import { ownViewField } from './status-view.js';
 import type { Explanation } from './status-view.js';
 
@@ -15,14 +15,14 @@ export async function askPrimary(
   own: Explanation,
   key: Uint8Array,
   /** How processes of the cluster speak with each other. */
-  admission: Admission,
+  keys: ClusterKeys,
 ): Promise<Explanation | null> {
   const url = own.voters.find(({ id }) => id === own.primary)?.url ?? null;
   if (url === null) return null;
   const query = new URLSearchParams({ key: Buffer.from(key).toString('utf8') });
   try {
     const question = { url: `${url}/v1/explain?${query.toString()}`, headers: { [ownViewField]: 'true' } };
-    const seen = (await askProcess(admission, { ...question, timeoutMs, bytesMax })) as Explanation;
+    const seen = (await askProcess(keys, { ...question, timeoutMs, bytesMax })) as Explanation;
     return seen.seenBy === own.primary && seen.primary === own.primary ? seen : null;
   } catch {
     return null;

@@ -10,7 +10,7 @@ import { askPrimary } from './ask-primary.js';
 import type { WorkerId } from '../../core/ring/ring-record.js';
 import type { Worker } from '../worker.js';
 import type { TlsMode } from '../../platform/configuration/tls-settings.js';
-import type { Admission } from '../../platform/stream/carrier.js';
+import type { ClusterKeys } from '../../platform/stream/cluster-keys.js';
 import type { Probes } from '../../platform/http/probe-routes.js';
 
 export interface Shown {
@@ -24,7 +24,7 @@ export interface Shown {
   tls: { readonly mode: TlsMode; readonly isClosed: boolean };
   rejected: RejectedConfiguration;
   /** How it speaks with others of the cluster. */
-  admission: Admission;
+  keys: ClusterKeys;
   /** Told of each ring that the worker takes up. */
   attempts: OpenAttempts;
   /** Monotonic milliseconds. */
@@ -41,7 +41,7 @@ export function workerViews(shown: Shown): Views {
       const ring = shown.worker.ring();
       const own = ring === null ? null : explainKey(ring, key, perspective);
       if (own === null || whose === 'own' || !perspective.isConnected(own.primary)) return own;
-      return (await askPrimary(own, key, shown.admission)) ?? own;
+      return (await askPrimary(own, key, shown.keys)) ?? own;
     },
     activity: (since) => readActivity(shown.activity, since),
   };

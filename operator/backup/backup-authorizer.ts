@@ -8,7 +8,7 @@ import { ruleOf } from '../../platform/access/access-document.js';
 import type { AccessRule } from '../../platform/access/access-document.js';
 import { patternRange } from '../../platform/access/key-pattern.js';
 import { askProcess, StatusError } from '../../platform/http/ask-process.js';
-import type { Admission } from '../../platform/stream/carrier.js';
+import type { ClusterKeys } from '../../platform/stream/cluster-keys.js';
 
 /**
  * Returns the caller's subject.
@@ -31,12 +31,12 @@ const headers = { Forwarded: 'for=unknown' };
 const requirement = 'Starting a backup requires a token with read permission for all keys.';
 
 /** Creates an authorizer that uses the first response from any of the workers at `workerUrls()`. */
-export function backupAuthorizer(admission: Admission, workerUrls: () => string[]): BackupAuthorizer {
+export function backupAuthorizer(keys: ClusterKeys, workerUrls: () => string[]): BackupAuthorizer {
   /** Resolves to null if the worker rejects the credentials. */
   const identify = async (worker: string, onBehalfOf: string | null): Promise<Caller | null> => {
     try {
       const url = `${worker}/v1/whoami`;
-      return (await askProcess(admission, { url, headers, onBehalfOf, timeoutMs, bytesMax })) as Caller;
+      return (await askProcess(keys, { url, headers, onBehalfOf, timeoutMs, bytesMax })) as Caller;
     } catch (error) {
       if (error instanceof StatusError && error.status === 401) return null;
       throw error;

@@ -1,7 +1,7 @@
 /**
- * Labels the workers' claims, so that Velero leaves their volumes alone. The StatefulSet's own template
- * cannot do it: it never changes, and an earlier release that takes over would be refused with another one.
- * Nothing waits for it, and who has no right to do it goes on without.
+ * Adds the Velero exclusion label to PVCs that lack it. A new StatefulSet has the label in its claim template,
+ * but templates are immutable, so one that release 0.2.0 created keeps producing PVCs without it. A failure
+ * is logged once and does not block reconciliation.
  */
 import type { Timers } from '../ports.js';
 import type { ClusterActions } from './cluster-actions.js';

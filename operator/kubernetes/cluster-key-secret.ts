@@ -2,7 +2,6 @@
  * The key of a cluster on Kubernetes: a Secret that the operator makes, and that workers mount. A person may
  * change it at any time; it is read again and again.
  */
-import type { Admission } from '../../platform/stream/carrier.js';
 import { ClusterKeyError, ClusterKeys, newKeyLine } from '../../platform/stream/cluster-keys.js';
 import type { Timers } from '../ports.js';
 import type { Secret } from './api/api-objects.js';
@@ -24,34 +23,18 @@ export interface ClusterKeySecretOptions {
 const rereadMs = 10_000;
 
 export class ClusterKeySecret {
-  private readonly keys = new ClusterKeys();
+  /** Empty until the Secret has been read. Updated in place when the Secret changes. */
+  readonly keys = new ClusterKeys();
   private text = '';
   private readAt = -Infinity;
-  private plainIsRefused = true;
   /** Why there is no key that can be used, in a sentence; '' if there is one. */
   problem = '';
-  /** How the operator's own streams speak; its fields change. */
-  readonly admission: Admission;
 
-  constructor(private readonly options: ClusterKeySecretOptions) {
-    const { keys } = this;
-    const allowsPlain = () => !this.plainIsRefused;
-    this.admission = {
-      keys,
-      get allowsPlain() {
-        return allowsPlain();
-      },
-    };
-  }
+  constructor(private readonly options: ClusterKeySecretOptions) {}
 
-  /** Whether the operator can connect to workers: it has a key, or they do not require one. */
+  /** Whether a key has been loaded, without which the operator cannot connect to workers. */
   get canConnect(): boolean {
-    return this.keys.all.length > 0 || !this.plainIsRefused;
-  }
-
-  /** Once every worker has the key, an impostor without it gets no word from the operator either. */
-  refusePlain(isRefused: boolean): void {
-    this.plainIsRefused = isRefused;
+    return this.keys.all.length > 0;
   }
 
   /** Answers whether it is known how things stand: by the keys, or by what is wrong with them. */

@@ -3,13 +3,12 @@
  * a second; it ends at the first write that does not go through, and the next one begins from what is seen
  * then.
  */
-import { isTerminating, uidOf } from './api/api-objects.js';
+import { isTerminating } from './api/api-objects.js';
 import { backupHealth } from '../backup/backup-health.js';
 import type { Timers } from '../ports.js';
 import type { ApiTransport } from './api/api-transport.js';
 import type { ClientCertificate } from './client-certificate.js';
 import { ClaimLabels } from './claim-labels.js';
-import { ClusterBeginning } from './cluster-beginning.js';
 import type { ClusterKeySecret } from './cluster-key-secret.js';
 import { ClusterActions, outcomeOf } from './cluster-actions.js';
 import type { Outcome } from './cluster-actions.js';
@@ -31,7 +30,6 @@ import { fieldsOf } from './objects/untrusted-fields.js';
 import { planCluster } from './plans/plan-cluster.js';
 import type { ClusterPlan } from './plans/plan-cluster.js';
 import { planStatus, sameStatus, withoutAccess } from './plans/plan-status.js';
-import { requiresKey } from './plans/plan-streams.js';
 import { growing, largerThanAsked } from './plans/plan-volumes.js';
 import { reportApplied, reportStep } from './reconcile-events.js';
 
@@ -41,7 +39,6 @@ export interface ClusterReconcilerOptions {
   namespace: string;
   cluster: string;
   defaultImage: string | null;
-  plainGraceMs: number;
   clusterKey: ClusterKeySecret;
   certificate: ClientCertificate;
   source: ClusterSource;
@@ -52,8 +49,6 @@ export interface ClusterReconcilerOptions {
   warn: (message: string, fields: Record<string, string>) => void;
   info: (message: string, fields: Record<string, string>) => void;
 }
-
-type Origin = Pick<KvorumCluster, 'home' | 'begunClosed'>;
 
 interface Applied {
   text: string;
@@ -83,14 +78,12 @@ export class ClusterReconciler {
   private readonly actions: ClusterActions;
   private readonly claimLabels: ClaimLabels;
   private readonly home: NamespaceHome;
-  private readonly beginning: ClusterBeginning;
   private seen: KvorumCluster | null = null;
   private wasSuspended = false;
 
   constructor(private readonly options: ClusterReconcilerOptions) {
     const { transport, namespace, cluster, host } = options;
     this.home = new NamespaceHome(transport, namespace, options.warn);
-    this.beginning = new ClusterBeginning(transport, namespace, cluster);
     this.actions = new ClusterActions({
       transport,
       namespace,
@@ -117,11 +110,6 @@ export class ClusterReconciler {
     this.cancelTimer = null;
     this.dueAt = Infinity;
     this.options.host.stop();
-  }
-
-  /** Whether clients need a token where nobody says so; null until it is known of this KvorumCluster. */
-  begunClosed(uid: string): boolean | null {
-    return this.beginning.wasKnownClosed(uid);
   }
 
   /** Something that it looks at is another. */
@@ -166,11 +154,11 @@ export class ClusterReconciler {
     return this.again ? soonMs : idleMs;
   }
 
-  private observe(origin: Origin, sourced: SourcedCluster): Observation {
-    const { watches, cluster: name, defaultImage, host, timers, clusterKey, plainGraceMs } = this.options;
-    const { object, lastEntry, isSuspended, retainedFields } = sourced;
+  private observe(home: string, sourced: SourcedCluster): Observation {
+    const { watches, cluster: name, defaultImage, host, timers, clusterKey } = this.options;
+    const { object, isSuspended, retainedFields } = sourced;
     const controller = host.facts();
-    const cluster = parseKvorumCluster(object, defaultImage, { ...origin, lastEntry });
+    const cluster = parseKvorumCluster(object, defaultImage, { home });
     const statefulSet = watches.statefulSets.get(namesOf(name).workers) ?? null;
     if (statefulSet === null) cluster.problems.push(...creationProblems(fieldsOf(fieldsOf(object).spec)));
     return {
@@ -186,7 +174,6 @@ export class ClusterReconciler {
       keyProblem: clusterKey.problem,
       backup: backupHealth(this.options.measurements, timers.wall()),
       certificateProblem: this.options.certificate.problem,
-      plainGraceMs,
       wallMs: timers.wall(),
     };
   }
@@ -194,8 +181,8 @@ export class ClusterReconciler {
   /** Answers whether everything went through. */
   private async reconcile(): Promise<boolean> {
     await this.options.source.refresh();
-    const origin = await this.readOrigin();
-    if (origin === null) return false;
+    const home = await this.home.read();
+    if (home === null) return false;
     const { source, watches, host, events, clusterKey, certificate } = this.options;
     const sourced = watches.synced ? source.current() : null;
     if (!this.isStillActive()) return true;
@@ -206,14 +193,13 @@ export class ClusterReconciler {
       this.wasSuspended = false;
       return true;
     }
-    const observation = this.observe(origin, sourced);
+    const observation = this.observe(home, sourced);
     const { cluster } = observation;
     if (!(await clusterKey.read(cluster))) return false;
     // Without a valid `issuerRef`, the operator would replace the certificate of cert-manager by its own.
     const isTrusted = sourced.isComplete && !cluster.problems.some((text) => text.startsWith('clients'));
     if (isTrusted && !(await certificate.keep(cluster))) return false;
     if (!this.isStillActive()) return true;
-    clusterKey.refusePlain(requiresKey(observation));
     this.seen = cluster;
     events.regard(cluster);
     this.reportSuspension();
@@ -226,7 +212,7 @@ export class ClusterReconciler {
     else host.tell(plan.expected);
     const fine = await this.act(plan, observation);
     if (!this.isStillActive()) return fine;
-    await this.tellStatus(plan, origin);
+    await this.tellStatus(plan, home);
     return fine;
   }
 
@@ -241,18 +227,6 @@ export class ClusterReconciler {
       events.tell('Warning', 'Suspended', `${text}${remedy} (${reason})`);
     }
     this.wasSuspended = reason !== '';
-  }
-
-  /** What was decided when the cluster began; null while it cannot be read. */
-  private async readOrigin(): Promise<Origin | null> {
-    const home = await this.home.read();
-    if (home === null) return null;
-    const { clusters, statefulSets, pods, synced } = this.options.watches;
-    const object = synced ? clusters.get(this.options.cluster) : undefined;
-    if (object === undefined) return { home, begunClosed: false };
-    const statefulSet = statefulSets.get(namesOf(this.options.cluster).workers) ?? null;
-    const begunClosed = await this.beginning.wasClosed(uidOf(object), statefulSet, pods.all());
-    return begunClosed === null ? null : { home, begunClosed };
   }
 
   private isStillActive(): boolean {
@@ -361,11 +335,11 @@ export class ClusterReconciler {
     return false;
   }
 
-  private async tellStatus(plan: ClusterPlan, origin: Origin): Promise<void> {
+  private async tellStatus(plan: ClusterPlan, home: string): Promise<void> {
     const { source } = this.options;
     const sourced = source.current();
     if (sourced === null || sourced.isSuspended || isTerminating(sourced.object)) return;
-    const observation = this.observe(origin, sourced);
+    const observation = this.observe(home, sourced);
     const refusals = [
       ...(source.recordProblem === '' ? [] : [source.recordProblem]),
       ...[...this.refusedObjects].map(([what, reason]) => `${what}: ${reason}`),

@@ -15,7 +15,6 @@ import type { ListWatch } from './api/list-watch.js';
 import { collectionPath, objectPath } from './api/resource-paths.js';
 import { fieldManager } from './field-owner.js';
 import { ownerReference } from './objects/cluster-spec.js';
-import type { ExplicitEntry } from './objects/cluster-spec.js';
 import { labelsOf, namesOf } from './objects/object-names.js';
 import { effectiveSpec, emptyRecord, hasMarker, parseRecord } from './objects/spec-record.js';
 import { schemaMarker, updateRecord } from './objects/spec-record.js';
@@ -42,8 +41,6 @@ export interface SourcedCluster {
   isSuspended: boolean;
   /** False if the spec may lack fields and there is no record to supply them. */
   isComplete: boolean;
-  /** The most recent modes that the spec specified. */
-  lastEntry: ExplicitEntry;
   /** Paths of the spec fields that are taken from the record. */
   retainedFields: string[];
 }
@@ -91,7 +88,6 @@ export class ClusterSource {
       object: { ...cached, metadata, spec: effectiveSpec(record, latest) } as ApiObject,
       isSuspended: this.readProblem !== '' || !hasMarker(latest, revision) || !hasMarker(cached, revision),
       isComplete: record.uid === uidOf(latest),
-      lastEntry: { auth: record.auth, tls: record.tls },
       retainedFields: Object.keys(record.retained).sort(),
     };
   }
@@ -134,7 +130,7 @@ export class ClusterSource {
     return patchStatus(this.options, 'kvorumclusters', cluster, body, { fieldValidation: 'Strict' });
   }
 
-  /** Lets failover continue. Starts no record in memory, because the stored one may have stricter modes. */
+  /** Lets failover continue. Starts no record in memory, because the stored one may retain pruned fields. */
   private useWithoutRecord(object: ApiObject, problem: string): void {
     const isKnown = this.record.uid === uidOf(object);
     this.record = isKnown ? updateRecord(this.record, object, this.options.revision) : emptyRecord;

@@ -16,12 +16,12 @@ import type { RingRecord } from '../../core/ring/ring-record.js';
 import { Controller, idleTicks } from '../controller.js';
 import type { ControllerNote } from '../controller.js';
 import type { ControllerInbox, WorkerExpectation, Links, LoadOutcome, Timers } from '../ports.js';
-import type { Admission } from '../../platform/stream/carrier.js';
+import type { ClusterKeys } from '../../platform/stream/cluster-keys.js';
 import type { ApiTransport } from './api/api-transport.js';
 import { clusterIdOf, limitsOfCluster, ownerReference } from './objects/cluster-spec.js';
 import type { KvorumCluster } from './objects/cluster-spec.js';
 import { ConfigMapRingStore } from './ring-store/config-map-ring-store.js';
-import { closedAnnotation, labelsOf, namesOf } from './objects/object-names.js';
+import { labelsOf, namesOf, secureDefaultsAnnotations } from './objects/object-names.js';
 import type { ControllerFacts } from './objects/observation.js';
 import { notForVelero } from './objects/velero.js';
 
@@ -47,10 +47,10 @@ export interface ControllerHostOptions {
     cluster: KvorumCluster,
     limits: Limits,
     inbox: () => ControllerInbox,
-    admission: Admission,
+    keys: ClusterKeys,
   ) => ClosableLinks;
-  /** Of those streams. */
-  admission: Admission;
+  /** Authenticates the links. */
+  keys: ClusterKeys;
   note: (note: ControllerNote) => void;
   measurements: OperatorMeasurements;
 }
@@ -188,7 +188,7 @@ export class ControllerHost {
       if (own.controller === null) throw new Error('a stream speaks before there is a controller');
       return own.controller;
     };
-    const links = createLinks(id, cluster, limits, inbox, this.options.admission);
+    const links = createLinks(id, cluster, limits, inbox, this.options.keys);
     const controller = new Controller({
       id,
       clusterId,
@@ -239,7 +239,7 @@ export class ControllerHost {
       namespace: cluster.namespace,
       name: ring,
       labels: { ...labelsOf(cluster.name, 'operator'), ...notForVelero },
-      annotations: cluster.begunClosed ? { [closedAnnotation]: 'true' } : {},
+      annotations: secureDefaultsAnnotations,
       owner: ownerReference(cluster),
       // The controller waits for less, and for so long after silences; this bounds how long a call is kept.
       timeoutMs: 4 * limits.casMs,

@@ -9,7 +9,7 @@ import { parse } from 'yaml';
 import { explain } from './api/api-transport.js';
 import { nameOf } from './api/api-objects.js';
 import type { ApiObject } from './api/api-objects.js';
-import type { ApiReply, ApiTransport } from './api/api-transport.js';
+import type { ApiTransport } from './api/api-transport.js';
 import { definitionPathOf, kvorumGroup } from './api/resource-paths.js';
 import { fieldsOf, listOf } from './objects/untrusted-fields.js';
 
@@ -28,8 +28,6 @@ export const revisionAnnotation = 'kvorum.dev/schema-revision';
 
 /** Helm 4 rejects a chart whose CRD differs from one that another field manager wrote. */
 const definitionManager = 'helm';
-/** The field manager of release 0.1.0. */
-const formerManager = 'kvorum-definition';
 
 const bundledFile = fileURLToPath(
   new URL('../../../charts/kvorum/crds/kvorumclusters.yaml', import.meta.url),
@@ -101,29 +99,13 @@ export async function applyDefinition(
   definition: ApiObject,
   resourceVersion?: string,
 ): Promise<string | null> {
-  const reply = await applyAs(transport, definitionManager, {
-    ...definition,
-    metadata: { ...definition.metadata, ...(resourceVersion === undefined ? {} : { resourceVersion }) },
-  });
-  if (reply.type !== 'done') return explain(reply);
-  const { metadata } = reply.body as ApiObject;
-  const isShared = metadata?.managedFields?.some(({ manager }) => manager === formerManager) === true;
-  if (!isShared) return null;
-  // Applying an empty object releases the fields that the former manager owns.
-  const released = await applyAs(transport, formerManager, {
-    apiVersion: 'apiextensions.k8s.io/v1',
-    kind: 'CustomResourceDefinition',
-    metadata: { name: nameOf(definition) },
-  });
-  return released.type === 'done' ? null : explain(released);
-}
-
-function applyAs(transport: ApiTransport, fieldManager: string, body: ApiObject): Promise<ApiReply> {
-  return transport.request({
+  const metadata = { ...definition.metadata, ...(resourceVersion === undefined ? {} : { resourceVersion }) };
+  const reply = await transport.request({
     method: 'PATCH',
-    path: definitionPathOf(nameOf(body)),
-    query: { fieldManager, force: 'true' },
-    body,
+    path: definitionPathOf(nameOf(definition)),
+    query: { fieldManager: definitionManager, force: 'true' },
+    body: { ...definition, metadata },
     contentType: 'application/apply-patch+yaml',
   });
+  return reply.type === 'done' ? null : explain(reply);
 }

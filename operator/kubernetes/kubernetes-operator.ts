@@ -6,7 +6,6 @@ import type { TargetSpec } from '../../core/backup/target-spec.js';
 import type { ClusterStatus } from '../../core/control/status/cluster-status.js';
 import { namedWorkers } from '../../core/control/ring/membership.js';
 import type { Limits } from '../../core/limits.js';
-import { secondRelease } from '../../core/ring/ring-record.js';
 import type { RingRecord } from '../../core/ring/ring-record.js';
 import type { ControllerView } from '../../core/control/status/controller-view.js';
 import type { ControllerNote } from '../controller.js';
@@ -31,7 +30,7 @@ import { customResources, revisionOf } from './custom-resource-definition.js';
 import type { Definitions } from './custom-resource-definition.js';
 import { DefinitionGuard } from './definition-guard.js';
 import { EventRecorder } from './event-recorder.js';
-import type { Admission } from '../../platform/stream/carrier.js';
+import type { ClusterKeys } from '../../platform/stream/cluster-keys.js';
 import { LeaseElection } from './election/lease-election.js';
 import { labelsOf, namesOf } from './objects/object-names.js';
 import { notForVelero } from './objects/velero.js';
@@ -54,8 +53,6 @@ export interface KubernetesOperatorOptions {
   defaultImage: string | null;
   leaseDurationMs: number;
   leaseRetryMs: number;
-  /** How long all workers must have had the cluster key before those without it are refused. */
-  plainGraceMs: number;
   limits: Limits;
   createLinks: ControllerHostOptions['createLinks'];
   watchProcess: WatchProcess;
@@ -116,8 +113,8 @@ export class KubernetesOperator {
     };
     const clusterKey = new ClusterKeySecret({ transport, timers, info, warn });
     this.clusterKey = clusterKey;
-    const { admission } = clusterKey;
-    const controllers = { limits, createLinks, admission, note };
+    const { keys } = clusterKey;
+    const controllers = { limits, createLinks, keys, note };
     this.host = new ControllerHost({ transport, timers, identity, measurements, ...controllers });
     this.watches = new ClusterWatches({
       transport,
@@ -130,20 +127,19 @@ export class KubernetesOperator {
     this.guards = this.createGuards();
     this.source = this.createSource();
     const { source, watches, host, events } = this;
-    const { defaultImage, plainGraceMs } = options;
+    const { defaultImage } = options;
     const parts = { source, watches, host, events, warn, info, measurements };
     this.reconciler = new ClusterReconciler({
-      ...{ transport, timers, namespace, cluster, defaultImage, plainGraceMs, clusterKey },
+      ...{ transport, timers, namespace, cluster, defaultImage, clusterKey },
       certificate: new ClientCertificate({ transport, timers, info, warn }),
       ...parts,
     });
     const { readPublic, watchProcess, port, leaseRetryMs: retryMs } = options;
     const place = { transport, timers, namespace };
-    const begunClosed = (uid: string) => this.reconciler.begunClosed(uid);
     const schemaVersion = (resource: Resource, listedAt: number) =>
       this.guards.get(resource)?.schemaVersion(listedAt) ?? null;
     this.access = new ClusterAccess({
-      ...{ ...place, cluster, source, watches, host, begunClosed },
+      ...{ ...place, cluster, source, watches, host },
       schemaVersion: (listedAt) => schemaVersion('kvorumaccesses', listedAt),
       ...{ readPublic, info, warn },
     });
@@ -185,8 +181,8 @@ export class KubernetesOperator {
     }
   }
 
-  get admission(): Admission {
-    return this.clusterKey.admission;
+  get keys(): ClusterKeys {
+    return this.clusterKey.keys;
   }
 
   get isActive(): boolean {
@@ -201,11 +197,7 @@ export class KubernetesOperator {
 
   /** Null while another operator is the active one. */
   status(): ClusterStatus | null {
-    const status = this.host.status();
-    // No earlier release has the cluster key.
-    return status === null || this.clusterKey.admission.allowsPlain
-      ? status
-      : { ...status, rollbackTo: secondRelease };
+    return this.host.status();
   }
 
   /** Null while another operator is the active one, or there is no cluster. */

@@ -97,12 +97,6 @@ export const kubernetesSettings = {
     range: { min: 1_000, max: 60_000 },
     group,
   }),
-  plainGraceMs: duration({
-    description: 'how long all workers must have had the cluster key before those without it are refused',
-    defaultMs: 600_000,
-    range: { min: 1_000, max: 86_400_000 },
-    group,
-  }),
   leaseRetryMs: duration({
     description: 'how often the Lease is renewed, or looked at by who waits for it',
     defaultMs: 1_000,

@@ -1,7 +1,7 @@
 /** Sets up backups for a controller in local mode. */
 import { parseKeep } from '../../core/backup/retention.js';
 import { encryptedTo, parseTarget } from '../../core/backup/target-spec.js';
-import type { Admission } from '../../platform/stream/carrier.js';
+import type { ClusterKeys } from '../../platform/stream/cluster-keys.js';
 import { backupAuthorizer } from '../backup/backup-authorizer.js';
 import { ScheduledBackups } from '../backup/scheduled-backups.js';
 import type { ControllerValues } from '../config.js';
@@ -15,10 +15,10 @@ export function backupsOf(
   values: ControllerValues,
   timers: SystemTimers,
   measured: OperatorMeasurements,
-  admission: Admission,
+  keys: ClusterKeys,
 ) {
   const { backups, log } = controller;
-  const authorize = backupAuthorizer(admission, () => controller.status().workers.map(({ url }) => url));
+  const authorize = backupAuthorizer(keys, () => controller.status().workers.map(({ url }) => url));
   const { backupEncryptTo: recipients } = values;
   const place = parseTarget(values.backupTo);
   const target = place === null ? null : encryptedTo(place, recipients);

@@ -11,9 +11,9 @@ function tokenOf(secret: Buffer): string {
   return `Bearer kvv_${createHmac('sha256', secret).update(purpose).digest('base64url')}`;
 }
 
-/** As header fields; none where the cluster has no key. */
-export function ownAuthorization(keys: Pick<ClusterKeys, 'all'> | null): Record<string, string> {
-  const [key] = keys?.all ?? [];
+/** Returns the `Authorization` header for the internal token, or no header before a key is loaded. */
+export function ownAuthorization(keys: Pick<ClusterKeys, 'all'>): Record<string, string> {
+  const [key] = keys.all;
   return key === undefined ? {} : { Authorization: tokenOf(key.secret) };
 }
 

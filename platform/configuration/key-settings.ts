@@ -1,21 +1,16 @@
-/** Who may open a stream to a process of the cluster. */
-import { flag, text } from './setting.js';
+/** The setting for the cluster key, which authenticates and encrypts all peer connections. */
+import { text } from './setting.js';
 
 export const keySettings = {
   clusterKeyFile: text({
-    description: 'file with the key that the cluster’s processes share; nobody else gets in',
+    description: 'file with the key that authenticates the processes of the cluster to each other',
     default: '',
     placeholder: 'FILE',
   }),
-  plainStreams: flag({
-    description:
-      'also speak with processes that have no key: whoever reaches the peer port can destroy the data',
-    default: false,
-  }),
 };
 
-/** What is wrong with these values, in sentences. */
-export function keyProblems(values: { clusterKeyFile: string; plainStreams: boolean }): string[] {
-  if (values.clusterKeyFile !== '' || values.plainStreams) return [];
-  return ['--cluster-key-file must be given (openssl rand -hex 32 makes a key), or --plain-streams'];
+/** Returns an error message if no key file is configured. */
+export function keyProblems({ clusterKeyFile }: { clusterKeyFile: string }): string[] {
+  if (clusterKeyFile !== '') return [];
+  return ['--cluster-key-file must be given (generate a key with: openssl rand -hex 32)'];
 }

@@ -1,15 +1,13 @@
 /**
- * Asks another process of the cluster over its interface for clients. Both know each other by the cluster's
- * key, under which they speak TLS there too: so it works whether clients must use TLS or cannot, and takes
- * no certificate. In plain only where streams may be, since a release without keys understands nothing
- * else.
+ * Sends an HTTP request to the client port of another process in the cluster. The connection uses TLS with the
+ * cluster key, so it needs no certificate and works in every client TLS mode.
  */
 import { once } from 'node:events';
 import { request } from 'node:http';
 import type { IncomingMessage } from 'node:http';
 import { ownAuthorization } from '../access/own-token.js';
-import { carriersOf, dial } from '../stream/carrier.js';
-import type { Admission, Carrier } from '../stream/carrier.js';
+import { dial } from '../stream/carrier.js';
+import type { ClusterKey, ClusterKeys } from '../stream/cluster-keys.js';
 
 export interface Question {
   url: string;
@@ -29,17 +27,17 @@ export class StatusError extends Error {
 }
 
 /** Sends a GET request and returns its JSON response. Rejects with {@link StatusError} unless it is a 200. */
-export async function askProcess(admission: Admission, question: Question): Promise<unknown> {
+export async function askProcess(keys: ClusterKeys, question: Question): Promise<unknown> {
   const signal = AbortSignal.timeout(question.timeoutMs);
   const { onBehalfOf } = question;
   const client: Record<string, string> = typeof onBehalfOf === 'string' ? { Authorization: onBehalfOf } : {};
-  const credentials = onBehalfOf === undefined ? ownAuthorization(admission.keys) : client;
+  const credentials = onBehalfOf === undefined ? ownAuthorization(keys) : client;
   const headers = { ...credentials, ...question.headers };
   let cause: unknown;
-  for (const carrier of carriersOf(admission)) {
+  for (const key of keys.all) {
     let answer: IncomingMessage;
     try {
-      answer = await send(new URL(question.url), carrier, headers, signal);
+      answer = await send(new URL(question.url), key, headers, signal);
     } catch (error) {
       cause = error;
       continue;
@@ -51,7 +49,7 @@ export async function askProcess(admission: Admission, question: Question): Prom
 
 async function send(
   { hostname, port, host, pathname, search }: URL,
-  carrier: Carrier,
+  key: ClusterKey,
   headers: Record<string, string>,
   signal: AbortSignal,
 ): Promise<IncomingMessage> {
@@ -60,7 +58,7 @@ async function send(
     path: pathname + search,
     headers: { ...headers, Host: host },
     signal,
-    createConnection: () => dial(address, carrier),
+    createConnection: () => dial(address, key),
   });
   const answered = once(sent, 'response') as Promise<[IncomingMessage]>;
   sent.end();

@@ -1,45 +1,24 @@
 /**
- * What carries a stream: TLS 1.3 under a key of the cluster, or, for those that have none yet, a plain
- * connection. Whoever does not know the key ends in the handshake, before anything of the stream is said.
- *
- * Between two processes a shared key does what certificates would, without any that expire.
+ * The transport of peer connections: TLS 1.3 with the cluster key as a pre-shared key. A peer without the key
+ * fails the handshake before any application data is sent. There are no certificates, so nothing expires.
  */
-import { connect } from 'node:net';
 import type { Socket } from 'node:net';
-import { TLSSocket, connect as connectSecurely, createSecureContext } from 'node:tls';
+import { TLSSocket, connect, createSecureContext } from 'node:tls';
 import type { ClusterKey, ClusterKeys } from './cluster-keys.js';
 
-/** How this process speaks with others of its cluster. */
-export interface Admission {
-  /** Null: streams are plain. */
-  keys: ClusterKeys | null;
-  /** Those without a key may, too. */
-  allowsPlain: boolean;
-}
-
-/** A key, or null for a plain connection. */
-export type Carrier = ClusterKey | null;
-
-/** The only suites of TLS 1.3 that a key made of 32 bytes goes with. */
+/** A 32-byte pre-shared key requires a SHA-256 cipher suite. */
 const suites = 'TLS_AES_128_GCM_SHA256';
 const context = { minVersion: 'TLSv1.3', ciphers: suites } as const;
 const serverContext = createSecureContext(context);
-/** The first byte of a TLS handshake. A plain stream begins with a letter. */
+/** The first byte of a TLS handshake. */
 const tlsRecord = 0x16;
 
-/** To be tried in this order, while the one at the other end may have another key, or none. */
-export function carriersOf({ keys, allowsPlain }: Admission): Carrier[] {
-  if (keys === null) return [null];
-  return allowsPlain ? [...keys.all, null] : [...keys.all];
-}
-
-export function dial(address: { host: string; port: number }, carrier: Carrier): Socket {
-  if (carrier === null) return connect({ ...address, noDelay: true });
-  const { identity, secret } = carrier;
-  const socket = connectSecurely({
+/** Opens a TLS connection that is authenticated by the given key. */
+export function dial(address: { host: string; port: number }, { identity, secret }: ClusterKey): Socket {
+  const socket = connect({
     ...address,
     ...context,
-    // Nobody's certificate stands for the key.
+    // Trust no certificate: only the key authenticates the server.
     ca: [],
     checkServerIdentity: () => undefined,
     pskCallback: () => ({ identity, psk: secret }),
@@ -49,17 +28,18 @@ export function dial(address: { host: string; port: number }, carrier: Carrier):
 }
 
 /**
- * Finds out how the other side speaks. To be called in the turn in which the connection was accepted;
- * `refused` if it may not speak like that.
+ * Starts the server side of the TLS handshake. Call it in the event loop iteration that accepted `socket`.
+ *
+ * @param withinMs - How long to wait for the first byte before closing the socket.
+ * @param refused - Called instead of `accepted` if the peer sends plaintext.
  */
 export function accept(
   socket: Socket,
-  { keys, allowsPlain }: Admission,
+  keys: ClusterKeys,
   withinMs: number,
   accepted: (carrier: Socket) => void,
   refused: () => void,
 ): void {
-  if (keys === null) return accepted(socket);
   socket.on('error', () => undefined);
   socket.setTimeout(withinMs, () => socket.destroy());
   socket.once('readable', () => {
@@ -68,7 +48,6 @@ export function accept(
     socket.setTimeout(0);
     socket.unshift(first);
     if (first[0] === tlsRecord) accepted(secured(socket, keys));
-    else if (allowsPlain) accepted(socket);
     else refused();
   });
 }
@@ -83,7 +62,7 @@ function secured(socket: Socket, keys: ClusterKeys): Socket {
   return carrier;
 }
 
-/** What TLS says of it helps nobody. */
+/** Replaces OpenSSL's handshake errors with `reason`. */
 function explainErrors(socket: Socket, reason: string): void {
   socket.on('error', (error: NodeJS.ErrnoException) => {
     if (error.message.includes('SSL routines')) error.message = reason;

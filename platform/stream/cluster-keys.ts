@@ -29,6 +29,18 @@ export class ClusterKeys {
     return this.keys;
   }
 
+  /**
+   * Returns the key for the given connection attempt, counted from 0. Attempts cycle through the keys,
+   * because during a key rotation the peer may have only one of them.
+   *
+   * @throws {@link ClusterKeyError} if no key has been loaded.
+   */
+  forAttempt(attempt: number): ClusterKey {
+    const key = this.keys[attempt % this.keys.length];
+    if (key === undefined) throw new ClusterKeyError('the cluster key has not been loaded');
+    return key;
+  }
+
   secretOf(identity: string): Buffer | null {
     return this.keys.find((key) => key.identity === identity)?.secret ?? null;
   }

@@ -1,5 +1,6 @@
 /** A cluster key that is kept in a file, which is read again and again: changing it restarts nothing. */
 import { readFileSync } from 'node:fs';
+import type { Logger } from '../logger.js';
 import { ClusterKeyError, ClusterKeys } from './cluster-keys.js';
 
 const rereadMs = 10_000;
@@ -38,4 +39,18 @@ export class KeyFile extends ClusterKeys {
       throw new ClusterKeyError(`the cluster key cannot be read: ${reason}`, { cause: error });
     }
   }
+}
+
+/**
+ * Reads the cluster key from `file` and reloads it every 10 seconds.
+ *
+ * @throws {@link ClusterKeyError} if the file is unreadable or malformed at startup.
+ */
+export function watchKeyFile(file: string, logger: Logger): ClusterKeys {
+  const keys = new KeyFile(file);
+  keys.follow(
+    (identities) => logger.info('cluster key changed', { keys: identities.join() }),
+    (reason) => logger.warn('cluster key not changed', { reason }),
+  );
+  return keys;
 }

@@ -6,8 +6,8 @@
  *      ▲____________|_____________|__________|        stop() ends it from anywhere
  */
 import { jittered } from '../random.js';
-import { carriersOf, dial } from './carrier.js';
-import type { Admission } from './carrier.js';
+import { dial } from './carrier.js';
+import type { ClusterKeys } from './cluster-keys.js';
 import { FramedStream } from './framed-stream.js';
 import { encodeHello, judgeAnswer, OtherVersionError, parseHello } from './handshake.js';
 import { HandshakeTimer } from './handshake-timer.js';
@@ -24,7 +24,7 @@ export interface Address {
 
 export interface DialerOptions {
   self: Self;
-  admission: Admission;
+  keys: ClusterKeys;
   settings: StreamSettings;
   connectTimeoutMs: number;
   /** From the connection to the end of the other side's Hello; silence since dialling ends it as well. */
@@ -52,7 +52,7 @@ export class StreamDialer {
   private stream: FramedStream | null = null;
   private stopped = false;
   private retryDelayMs = retryMs;
-  /** Handshakes that came to nothing in a row: the other side may take another key, or none. */
+  /** Consecutive failed handshakes. Selects the key for the next attempt. */
   private failedHandshakes = 0;
   /** What was logged last: a process that is away for long is not worth a line for each try. */
   private loggedTrouble = '';
@@ -84,9 +84,8 @@ export class StreamDialer {
   }
 
   private dial(): void {
-    const { self, admission, settings, connectTimeoutMs, helloTimeoutMs } = this.options;
-    const carriers = carriersOf(admission);
-    const socket = dial(this.address, carriers[this.failedHandshakes % carriers.length] ?? null);
+    const { self, keys, settings, connectTimeoutMs, helloTimeoutMs } = this.options;
+    const socket = dial(this.address, keys.forAttempt(this.failedHandshakes));
     const timer = new HandshakeTimer((detail) => stream.close('silent', detail));
     timer.allow(connectTimeoutMs, 'no answer while connecting');
     // Somebody is there: it may be slow, which a new try would not make better.

@@ -2,8 +2,8 @@
  * One connection to find out whether the process at an address is there and answers; nothing else is said on
  * it.
  */
-import { carriersOf, dial } from './carrier.js';
-import type { Admission, Carrier } from './carrier.js';
+import { dial } from './carrier.js';
+import type { ClusterKeys } from './cluster-keys.js';
 import { FramedStream } from './framed-stream.js';
 import { encodeHello, judgeAnswer, OtherVersionError, parseHello } from './handshake.js';
 import type { StreamSettings } from './framed-stream.js';
@@ -13,7 +13,7 @@ import type { Address } from './stream-dialer.js';
 
 export interface ProbeOptions {
   self: Self;
-  admission: Admission;
+  keys: ClusterKeys;
   settings: StreamSettings;
   timeoutMs: number;
 }
@@ -24,7 +24,7 @@ export function probeStream(
   options: ProbeOptions,
   done: (outcome: ProbeOutcome) => void,
 ): void {
-  const { self, admission, settings, timeoutMs } = options;
+  const { self, keys, settings, timeoutMs } = options;
   let outcome: ProbeOutcome | null = null;
   let stream: FramedStream | undefined;
   const finish = (found: ProbeOutcome) => {
@@ -35,22 +35,22 @@ export function probeStream(
     done(found);
   };
   const timer = setTimeout(() => finish('silent'), timeoutMs);
-  const ask = ([carrier = null, ...others]: Carrier[]) => {
-    const socket = dial(address, carrier);
+  const ask = (attempt: number) => {
+    const socket = dial(address, keys.forAttempt(attempt));
     // An error that proves nothing leaves the question open until the time is over.
     socket.on('error', (error: NodeJS.ErrnoException) => {
       if (error.code === 'ECONNREFUSED') finish('refused');
     });
     stream = new FramedStream(socket, settings, 'probe', {
       frame: (payload) => finish(isExpected(payload, self, expectedId) ? 'answered' : 'silent'),
-      // The other side may take another key, or none.
+      // During a key rotation, the peer may have only the other key.
       closed: () => {
-        if (outcome === null && others.length > 0) ask(others);
+        if (outcome === null && attempt + 1 < keys.all.length) ask(attempt + 1);
       },
     });
     stream.sendFrame(encodeHello(self, null));
   };
-  ask(carriersOf(admission));
+  ask(0);
 }
 
 function isExpected(payload: Uint8Array, self: Self, expectedId: string): boolean {

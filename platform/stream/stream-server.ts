@@ -7,7 +7,7 @@
 import { createServer } from 'node:net';
 import { listenOn } from '../listen.js';
 import { accept } from './carrier.js';
-import type { Admission } from './carrier.js';
+import type { ClusterKeys } from './cluster-keys.js';
 import { FramedStream } from './framed-stream.js';
 import { encodeBlankHello, encodeHello, judgeHello, OtherVersionError, parseHello } from './handshake.js';
 import { HandshakeTimer } from './handshake-timer.js';
@@ -21,7 +21,7 @@ import type { Address } from './stream-dialer.js';
 
 export interface ServerOptions {
   self: Self;
-  admission: Admission;
+  keys: ClusterKeys;
   settings: StreamSettings;
   /** From the connection to the end of the Hello. */
   helloTimeoutMs: number;
@@ -69,7 +69,7 @@ export class StreamServer {
   }
 
   private connected(socket: Socket): void {
-    const { admission, helloTimeoutMs, logger, metrics } = this.options;
+    const { keys, helloTimeoutMs, logger, metrics } = this.options;
     const refused = () => {
       metrics.countRefused('noKey');
       logger.warn('stream refused', {
@@ -78,7 +78,7 @@ export class StreamServer {
       });
       socket.destroy();
     };
-    accept(socket, admission, helloTimeoutMs, (carrier) => this.accepted(carrier), refused);
+    accept(socket, keys, helloTimeoutMs, (carrier) => this.accepted(carrier), refused);
   }
 
   private accepted(socket: Socket): void {

@@ -102,14 +102,15 @@ export class Trial {
   ) {}
 
   /**
-   * Installs, or upgrades to what the options say. `entry`: how clients get in. Those of the trial speak in
-   * plain and show no token; earlier releases know nothing else.
+   * Installs or upgrades the release.
+   *
+   * @param entry - Helm options for client access. The default allows the anonymous plaintext load generator.
    */
   async helmUpgrade(
     options: string[],
     image = this.installation.image,
     chart = this.installation.chart,
-    entry = chart === this.installation.chart ? openEntry : [],
+    entry = openEntry,
   ): Promise<void> {
     const { namespace, release } = this.kubernetes;
     const { values } = this.installation;

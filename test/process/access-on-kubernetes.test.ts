@@ -17,7 +17,7 @@ let pod: string;
 
 beforeAll(async () => {
   const maker = await TokenMaker.create();
-  cluster = await ClusterWithApi.start(workers.length, { clients: { auth: 'enforce' } });
+  cluster = await ClusterWithApi.start(workers.length, { clients: { auth: 'enforce', tls: 'none' } });
   cluster.api.documents.set('/.well-known/openid-configuration', { issuer: maker.issuer });
   cluster.api.documents.set('/openid/v1/jwks', { keys: [maker.publicKey] });
   pod = await maker.token('shop/cart', { exp: Math.floor(Date.now() / 1_000) + 3_600 });

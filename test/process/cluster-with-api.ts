@@ -24,6 +24,7 @@ import { serveFakeApi } from '../support/fake-api/http-face.js';
 import type { HttpFace } from '../support/fake-api/http-face.js';
 import { eventually } from './cluster.js';
 import { LoneProcesses } from './lone-processes.js';
+import { testKeys } from '../support/cluster-keys.js';
 
 const namespace = 'default';
 const name = 'kv';
@@ -31,7 +32,6 @@ const apiVersion = 'kvorum.dev/v1alpha1';
 const collection = `/apis/${apiVersion}/namespaces/${namespace}`;
 const home = 'here';
 const logger = createLogger({ level: 'silent', format: 'json', fields: {} });
-const admission = { keys: null, allowsPlain: true };
 
 export class ClusterWithApi {
   private operator: { host: ControllerHost; access: ClusterAccess; watches: ClusterWatches } | null = null;
@@ -84,7 +84,7 @@ export class ClusterWithApi {
     const timers = new SystemTimers();
     const transport = new ClientTransport(this.face.config);
     const host = new ControllerHost({
-      ...{ transport, timers, identity: 'operator', limits: defaultLimits, admission },
+      ...{ transport, timers, identity: 'operator', limits: defaultLimits, keys: testKeys },
       measurements: new OperatorMeasurements(),
       note: () => undefined,
       createLinks: (id, cluster, limits, inbox) => {
@@ -93,7 +93,7 @@ export class ClusterWithApi {
         return new TcpLinks(
           {
             self: { role: 'controller', ...self, runId },
-            admission,
+            keys: testKeys,
             settings: streamSettings(limits, timers, new EndOfTick()),
             connectTimeoutMs: limits.peerConnectMs,
             helloTimeoutMs: limits.peerSilentMs,
@@ -119,7 +119,6 @@ export class ClusterWithApi {
       schemaVersion: () => 0,
       readPublic,
       info: warn,
-      begunClosed: () => false,
     });
     this.operator = { host, access, watches };
     watches.start();

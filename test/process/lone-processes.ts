@@ -4,25 +4,29 @@
  */
 import { spawn } from 'node:child_process';
 import type { ChildProcess } from 'node:child_process';
-import { cpSync, mkdtempSync, openSync, readFileSync, rmSync } from 'node:fs';
+import { cpSync, mkdtempSync, openSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import type { ClusterState } from './cluster.js';
 import { eventually } from './cluster.js';
 import { freePorts } from './free-ports.js';
+import { testKeyText } from '../support/cluster-keys.js';
 
 const programs = path.resolve(import.meta.dirname, '../..');
 const peerDistance = 10;
 
 export class LoneProcesses {
   readonly folder = mkdtempSync(path.join(tmpdir(), 'kvorum-lone-'));
+  private readonly keyFile = path.join(this.folder, 'cluster.key');
   private readonly running = new Map<string, ChildProcess>();
 
   private constructor(
     private readonly port: number,
     private readonly workers: number,
     private readonly clusterId: string,
-  ) {}
+  ) {
+    writeFileSync(this.keyFile, testKeyText, { mode: 0o600 });
+  }
 
   static async create(workers: number, clusterId = 'lone'): Promise<LoneProcesses> {
     return new LoneProcesses(await freePorts(2 * peerDistance), workers, clusterId);
@@ -58,7 +62,13 @@ export class LoneProcesses {
   private start(name: string, program: string, settings: string[]): void {
     const log = openSync(path.join(this.folder, `${name}.log`), 'a');
     const shared = ['--data-dir', this.of(name), '--cluster-id', this.clusterId, '--home', 'here'];
-    const command = [path.join(programs, program), ...settings, ...shared, '--plain-streams'];
+    const command = [
+      path.join(programs, program),
+      ...settings,
+      ...shared,
+      '--cluster-key-file',
+      this.keyFile,
+    ];
     this.running.set(name, spawn(process.execPath, command, { stdio: ['ignore', log, log] }));
   }
 

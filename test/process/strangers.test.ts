@@ -19,7 +19,7 @@ afterEach(async () => {
 
 /** Whoever has the key is answered: silence towards others is no accident. */
 async function isFriendAnswered(running: ProcessCluster): Promise<boolean> {
-  const [key = null] = new KeyFile(keyFileOf(running)).all;
+  const key = new KeyFile(keyFileOf(running)).forAttempt(0);
   const socket = dial({ host: '127.0.0.1', port: peerPorts(running)[0] ?? 0 }, key);
   socket.write(preamble('stream'));
   const isAnswered = await new Promise<boolean>((resolve) => {

@@ -7,7 +7,7 @@ import path from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from '@jest/globals';
 import { createClaimServer } from '../../node/backup/claim-server.js';
-import { claimAdmission, ClaimTarget } from '../../node/backup/claim-target.js';
+import { inheritedClusterKeys, ClaimTarget } from '../../node/backup/claim-target.js';
 import { FolderTarget } from '../../node/backup/folder-target.js';
 import { openTarget } from '../../node/backup/open-target.js';
 import { putChecked, readWhole } from '../../node/backup/target.js';
@@ -44,14 +44,13 @@ afterEach(() => {
 
 const keys = new ClusterKeys();
 keys.replace(newKeyLine(), 'this test');
-const admission = { keys, allowsPlain: false };
 
 /** A volume that another pod has, which is this process. */
 async function handedOut(): Promise<Target> {
-  const volume = createClaimServer(new FolderTarget(folder), admission);
+  const volume = createClaimServer(new FolderTarget(folder), keys);
   volumes.push(volume);
   const port = await listenOn(volume, '127.0.0.1', 0);
-  return new ClaimTarget({ name: 'nightly', folder: '/in/it', host: '127.0.0.1', port }, admission);
+  return new ClaimTarget({ name: 'nightly', folder: '/in/it', host: '127.0.0.1', port }, keys);
 }
 
 const targets: Record<string, () => Promise<Target>> = {
@@ -93,7 +92,7 @@ describe('a volume', () => {
     await expect(fetch(`http://127.0.0.1:${port}/in/it/a`)).rejects.toThrow();
     const foreign = new ClusterKeys();
     foreign.replace(newKeyLine(), 'this test');
-    const socket = dial({ host: '127.0.0.1', port }, foreign.all[0] ?? null);
+    const socket = dial({ host: '127.0.0.1', port }, foreign.forAttempt(0));
     await expect(once(socket, 'secureConnect')).rejects.toThrow('does not take this cluster’s key');
   });
 
@@ -102,7 +101,7 @@ describe('a volume', () => {
     const { port } = volumes[0]?.address() as AddressInfo;
     const sending = request({
       ...{ method: 'PUT', path: '/a', headers: { 'Content-Length': 2_000_000 } },
-      createConnection: () => dial({ host: '127.0.0.1', port }, keys.all[0] ?? null),
+      createConnection: () => dial({ host: '127.0.0.1', port }, keys.forAttempt(0)),
     });
     sending.on('error', () => undefined);
     sending.write(Buffer.alloc(1_000_000));
@@ -134,7 +133,7 @@ describe('a volume', () => {
   });
 
   it('says what is missing where a worker has no key', () => {
-    expect(() => claimAdmission({})).toThrow('under the key of the cluster');
+    expect(() => inheritedClusterKeys({})).toThrow('requires the cluster key');
   });
 });
 

@@ -17,7 +17,6 @@ cluster:
   rebalance: { maxConcurrentCopies: 4, maxBytesPerSecond: 134217728 }
   paused: true
   acceptLoss: 0a1b-2c3d
-  plainStreams: true
   restore:
     target: { s3: { bucket: acme-backups, prefix: kvorum, endpoint: https://s3.example } }
     credentials: { secretName: kv-backup }

@@ -5,8 +5,8 @@ kind: CustomResourceDefinition
 metadata:
   name: kvorumclusters.kvorum.dev
   annotations:
-    kvorum.dev/schema-revision: '2'
-    kvorum.dev/schema-digest: 'dc402324bc4d20b7'
+    kvorum.dev/schema-revision: '3'
+    kvorum.dev/schema-digest: '178c5796346f7227'
   labels:
     app.kubernetes.io/name: kvorum
     app.kubernetes.io/component: definition
@@ -62,7 +62,7 @@ spec:
           jsonPath: .metadata.creationTimestamp
       schema:
         openAPIV3Schema:
-          title: KvorumCluster, schema revision 2
+          title: KvorumCluster, schema revision 3
           type: object
           description: A Kvorum cluster; a fault-tolerant key-value store whose workers, volumes and repairs the operator looks after.
           required: [spec]
@@ -270,7 +270,7 @@ spec:
                     pattern: ^(\*|[A-Za-z][A-Za-z0-9+.-]*://[^\s/?#,@]+)$
                 clients:
                   type: object
-                  description: How clients get in.
+                  description: Client authentication and TLS. The defaults are auth=enforce and tls=required.
                   properties:
                     auth:
                       type: string
@@ -486,11 +486,6 @@ spec:
                       format: date-time
                       maxLength: 40
                       description: The instant to go back to, such as 2026-12-18T14:03:00Z; the newest if nothing is given.
-                plainStreams:
-                  type: boolean
-                  description: >-
-                    Processes without the cluster key get into the peer ports too; needed before going back to a release from
-                    before there were keys. Whoever reaches a peer port can then read and destroy all data.
                 pod:
                   type: object
                   description: What else the workers' pods are given.
@@ -541,6 +536,7 @@ spec:
                     pruned: { type: boolean }
                     revision1: { type: boolean }
                     revision2: { type: boolean }
+                    revision3: { type: boolean }
                 observedGeneration:
                   type: integer
                   format: int64

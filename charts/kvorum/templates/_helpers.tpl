@@ -44,14 +44,6 @@ app.kubernetes.io/managed-by: {{ .Release.Service }}
 helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version | replace "+" "_" }}
 {{- end -}}
 
-{{/*
-"true" if the cluster has the definitions of this release. Helm installs none that is new in an upgrade: the operator
-of this release does, once it runs.
-*/}}
-{{- define "kvorum.knowsThisRelease" -}}
-{{- or .Release.IsInstall (.Capabilities.APIVersions.Has "kvorum.dev/v1alpha1/KvorumAccess") -}}
-{{- end }}
-
 {{/* "true" unless crds.manage is false. The value is absent after an upgrade with --reuse-values from an older chart. */}}
 {{- define "kvorum.managesCrds" -}}
 {{- ne (get (.Values.crds | default dict) "manage" | toString) "false" -}}

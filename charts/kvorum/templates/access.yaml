@@ -1,9 +1,5 @@
-{{- $isKnown := eq (include "kvorum.knowsThisRelease" .) "true" }}
-{{- if and .Values.cluster.access (not $isKnown) }}
-{{- fail "this cluster does not know the kind KvorumAccess yet: upgrade without cluster.access first, so that the new operator defines it, or run kubectl apply -f charts/kvorum/crds" }}
-{{- end }}
 {{- $all := dict }}
-{{- if and $isKnown (ne (get (.Values.cluster.clients | default dict) "ownNamespace" | toString) "false") }}
+{{- if ne (get (.Values.cluster.clients | default dict) "ownNamespace" | toString) "false" }}
 {{- $own := dict "serviceAccount" (dict "namespace" .Release.Namespace "name" "*") }}
 {{- $rule := dict "keys" (list "*") "verbs" (list "read" "write" "delete" "view") }}
 {{- $_ := set $all "own-namespace" (dict "subjects" (list $own) "rules" (list $rule)) }}

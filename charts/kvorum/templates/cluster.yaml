@@ -43,7 +43,7 @@ spec:
     {{- toYaml . | nindent 4 }}
   {{- end }}
   {{- if .Values.cluster.plainStreams }}
-  plainStreams: true
+  {{- fail "cluster.plainStreams is no longer supported, because peers always require the cluster key: remove the value or set it to false" }}
   {{- end }}
   {{- if eq (.Values.cluster.reads | default "lease") "confirmed" }}
   reads: confirmed
@@ -66,9 +66,6 @@ spec:
   {{- with get $given $field }}{{ $_ := set $clients $field . }}{{ end }}
   {{- end }}
   {{- if eq (get $given "localDoor" | toString) "false" }}{{ $_ := set $clients "localDoor" false }}{{ end }}
-  {{- if and $clients (ne (include "kvorum.knowsThisRelease" .) "true") }}
-  {{- fail "this cluster's KvorumCluster is of an earlier release and has no clients: upgrade without cluster.clients first, so that the new operator defines it, or run kubectl apply --server-side -f charts/kvorum/crds" }}
-  {{- end }}
   {{- with $clients }}
   clients:
     {{- toYaml . | nindent 4 }}

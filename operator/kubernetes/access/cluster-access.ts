@@ -46,8 +46,6 @@ export interface ClusterAccessOptions extends Pick<IssuerKeysOptions, 'readPubli
   /** Returns the `schemaVersion` of the KvorumAccess CRD's `DefinitionGuard`. */
   schemaVersion: (listedAt: number) => number | null;
   host: Pick<ControllerHost, 'publishAccess' | 'heldAccess'>;
-  /** By its UID, whether the cluster began closed; null while that is not known. */
-  begunClosed: (uid: string) => boolean | null;
   info: (message: string, fields: Record<string, string>) => void;
   warn: (message: string, fields: Record<string, string>) => void;
 }
@@ -128,12 +126,7 @@ export class ClusterAccess {
     const { source, watches, cluster: name, host, schemaVersion } = this.options;
     const cluster = source.current();
     if (cluster === null || isTerminating(cluster.object)) return true;
-    const begunClosed = this.options.begunClosed(uidOf(cluster.object));
-    if (begunClosed === null) return false;
-    const parsed = parseKvorumCluster(cluster.object, null, { begunClosed, lastEntry: cluster.lastEntry });
-    // The missing modes may have been pruned, and the defaults of this cluster could weaken them.
-    if (!cluster.isComplete && !begunClosed && parsed.spec.auth === null && parsed.spec.tls === null)
-      return true;
+    const parsed = parseKvorumCluster(cluster.object, null);
     const entry = { ...entryOf(parsed), audit: parsed.spec.audit ?? undefined };
     const { auth: mode } = entry;
     const isListed = watches.accesses.isListedUnder(schemaVersion);

@@ -8,10 +8,10 @@ import type { BackupParts } from '../objects/backup-volume.js';
 import { clusterIdOf, quantityOf } from '../objects/cluster-spec.js';
 import type { KvorumCluster } from '../objects/cluster-spec.js';
 import { containerSecurity, podSecurity } from '../objects/desired-pod.js';
-import { labelsOf, namesOf } from '../objects/object-names.js';
+import { labelsOf } from '../objects/object-names.js';
 import { fieldsOf } from '../objects/untrusted-fields.js';
 import { notForVelero } from '../objects/velero.js';
-import { keyVolumes, streamVariables } from '../objects/stream-mode.js';
+import { clusterKeyParts } from '../objects/cluster-key-volume.js';
 
 export type Job = Json<V1Job>;
 
@@ -50,7 +50,7 @@ export function testRestoreJob(
   { name, backup, target, identity }: TestedBackup,
 ): Job {
   const { spec } = cluster;
-  const parts = [backupParts(spec.backup.secret), identityParts(identity), clusterKeyParts(cluster, target)];
+  const parts = [backupParts(spec.backup.secret), identityParts(identity), claimAccessParts(cluster, target)];
   const [volumes, mounts] = [parts.flatMap((part) => part.volumes), parts.flatMap((part) => part.mounts)];
   const variables = Object.assign({}, ...parts.map((part) => part.variables)) as Record<string, string>;
   // Without --backup, the Job selects the point that a real restore would, including the log archive.
@@ -97,11 +97,10 @@ export function testRestoreJob(
   };
 }
 
-/** Volumes are handed out to those who have it. */
-function clusterKeyParts({ name }: KvorumCluster, target: TargetSpec): BackupParts {
+/** Returns the cluster key if the target is a backup volume, whose server requires it. */
+function claimAccessParts({ name }: KvorumCluster, target: TargetSpec): BackupParts {
   if (!('claim' in target)) return { volumes: [], mounts: [], variables: {} };
-  const mode = 'secured';
-  return { ...keyVolumes(mode, namesOf(name).clusterKey), variables: streamVariables(mode) };
+  return clusterKeyParts(name);
 }
 
 /** One worker has all keys there, of which each of the store's has a part. */

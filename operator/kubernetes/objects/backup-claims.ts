@@ -8,8 +8,8 @@ import { nameOf } from '../api/api-objects.js';
 import { ownerReference } from './cluster-spec.js';
 import type { KvorumCluster } from './cluster-spec.js';
 import type { DesiredObject } from './desired-objects.js';
-import { labelsOf, namesOf, volumePort as port } from './object-names.js';
-import { keyVolumes, streamVariables } from './stream-mode.js';
+import { labelsOf, volumePort as port } from './object-names.js';
+import { clusterKeyParts } from './cluster-key-volume.js';
 
 export interface ServedClaim {
   /** Of the StatefulSet and the Service. */
@@ -68,8 +68,8 @@ export function desiredClaimObjects(cluster: KvorumCluster, served: ServedClaim)
 
 function podOf({ name, spec }: KvorumCluster, { claimName }: ServedClaim): Json<V1PodSpec> {
   const { pod, image, imagePullPolicy, imagePullSecrets } = spec;
-  const key = keyVolumes('secured', namesOf(name).clusterKey);
-  const variables = { ...streamVariables('secured'), KVORUM_FOLDER: folder, KVORUM_LOG_FORMAT: 'json' };
+  const key = clusterKeyParts(name);
+  const variables = { ...key.variables, KVORUM_FOLDER: folder, KVORUM_LOG_FORMAT: 'json' };
   return {
     automountServiceAccountToken: false,
     enableServiceLinks: false,

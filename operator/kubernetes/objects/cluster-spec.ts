@@ -26,7 +26,7 @@ import { workersMax } from './object-names.js';
 import { parseRestoreSource } from './restore-source.js';
 import type { RestoreSource } from './restore-source.js';
 import { invalidFields, logDurationPattern } from './spec-problems.js';
-import { checkedStatus, fieldsOf, isFields, limitDepth, listOf, stringsOf } from './untrusted-fields.js';
+import { checkedStatus, fieldsOf, limitDepth, listOf, stringsOf } from './untrusted-fields.js';
 import type { Fields } from './untrusted-fields.js';
 
 export interface PodSettings {
@@ -62,17 +62,15 @@ export interface ClusterSpec {
   paused: boolean;
   /** The code by which a person accepts a loss; '' if there is none. */
   acceptLoss: string;
-  /** Processes without the cluster key get in too. */
-  plainStreams: boolean;
   /** Names besides localhost by which a pod may be asked over its loopback address. */
   allowedHosts: string[];
   allowedOrigins: string[];
-  /** Whether clients are asked who they are; null where nobody has chosen. */
-  auth: AuthMode | null;
+  /** The client authentication mode. Defaults to `enforce`. */
+  auth: AuthMode;
   /** What workers write down of requests; null where nobody has chosen. */
   audit: AuditLevel | null;
-  /** Whether clients must use TLS, may, or cannot; null where nobody has chosen. */
-  tls: TlsMode | null;
+  /** The client TLS mode. Defaults to `required`. */
+  tls: TlsMode;
   /** By whom cert-manager has the certificate made that clients see; null: the cluster makes it itself. */
   issuer: IssuerReference | null;
   /** Further names by which clients reach the store. */
@@ -97,10 +95,6 @@ export interface KvorumCluster {
   uid: string;
   /** Of the ring store, see `core/protocol/run-id.ts`; '' if it is not known. */
   home: string;
-  /** Where its spec says nothing of clients they need a token and TLS, see `cluster-beginning.ts`. */
-  begunClosed: boolean;
-  /** The most recent modes that the spec specified, including those that it no longer has. */
-  lastEntry: ExplicitEntry;
   generation: number;
   /** It is being deleted: nothing is to be done for it any more. */
   deleted: boolean;
@@ -112,7 +106,7 @@ export interface KvorumCluster {
 export function parseKvorumCluster(
   object: ApiObject,
   defaultImage: string | null,
-  { home = '', begunClosed = false, lastEntry = explicitEntryOf(undefined) } = {},
+  { home = '' } = {},
 ): KvorumCluster {
   const { spec: given, status } = object as { spec?: unknown; status?: unknown };
   const spec = fieldsOf(limitDepth(given));
@@ -122,8 +116,6 @@ export function parseKvorumCluster(
     name: nameOf(object),
     uid: uidOf(object),
     home,
-    begunClosed,
-    lastEntry,
     generation: object.metadata?.generation ?? 0,
     deleted: object.metadata?.deletionTimestamp !== undefined,
     // Plans are also made for a rejected spec, and allocate per worker.
@@ -164,10 +156,10 @@ function parseSpec(spec: Fields, defaultImage: string | null, name: string): Clu
     copyBytesPerSecondMax: numberOf(rebalance.maxBytesPerSecond, defaultLimits.copyBytesPerSecondMax),
     paused: spec.paused === true,
     acceptLoss: textOf(spec.acceptLoss, ''),
-    plainStreams: spec.plainStreams === true,
     allowedHosts: stringsOf(spec.allowedHosts),
     allowedOrigins: stringsOf(spec.allowedOrigins),
-    ...explicitEntryOf(spec.clients),
+    auth: modeOf(clients.auth, authModes, 'enforce') ?? 'enforce',
+    tls: modeOf(clients.tls, tlsModes, 'required') ?? 'required',
     // `off` would be false in YAML.
     audit: modeOf(clients.audit === 'none' ? 'off' : clients.audit, auditLevels, 'all'),
     issuer: issuerOf(fieldsOf(clients.issuerRef)),
@@ -222,33 +214,15 @@ export interface ClientEntry {
   tls: TlsMode;
 }
 
-/** The modes that a spec specifies. A mode is null if its field is missing. */
-export interface ExplicitEntry {
-  auth: AuthMode | null;
-  tls: TlsMode | null;
-}
-
-/** Parses the modes in `spec.clients`. An invalid value selects the strictest mode. */
-export function explicitEntryOf(clients: unknown): ExplicitEntry {
-  const given = clients ?? {};
-  if (!isFields(given)) return { auth: 'enforce', tls: 'required' };
-  return { auth: modeOf(given.auth, authModes, 'enforce'), tls: modeOf(given.tls, tlsModes, 'required') };
-}
-
+/** Parses a mode. Returns null if it is absent, and `strictest` if it is invalid. */
 function modeOf<Mode>(value: unknown, modes: readonly Mode[], strictest: Mode): Mode | null {
   if (value === undefined || value === null) return null;
   return modes.find((mode) => mode === value) ?? strictest;
 }
 
-/**
- * Returns the modes in effect. Only an explicit value weakens them: for a missing field, the stricter of the
- * cluster's default and the last explicit value applies.
- */
-export function entryOf({ spec, begunClosed, lastEntry }: KvorumCluster): ClientEntry {
-  return {
-    auth: spec.auth ?? (begunClosed ? 'enforce' : (lastEntry.auth ?? 'open')),
-    tls: spec.tls ?? (begunClosed ? 'required' : (lastEntry.tls ?? 'none')),
-  };
+/** Returns the client authentication and TLS modes of a cluster. */
+export function entryOf({ spec: { auth, tls } }: KvorumCluster): ClientEntry {
+  return { auth, tls };
 }
 
 /** The limits by which controller and workers of this cluster run. */

@@ -5,7 +5,6 @@ import { entryOf, ownerReference } from './cluster-spec.js';
 import type { KvorumCluster } from './cluster-spec.js';
 import { desiredPod } from './desired-pod.js';
 import type { RestoreSource } from './restore-source.js';
-import type { StreamMode } from './stream-mode.js';
 import { dataVolume, labelsOf, namesOf, opsPort, workerSelector } from './object-names.js';
 import type { Resource } from '../api/resource-paths.js';
 import { notForVelero } from './velero.js';
@@ -101,7 +100,11 @@ export interface StatefulSetFacts {
   /** What new volumes are asked for at: a StatefulSet that exists cannot change it. */
   volumeSize: string;
   volumeClass: string;
-  streams: StreamMode;
+  /**
+   * The labels in the claim template of the existing StatefulSet, which are immutable too. Omit them for a
+   * new StatefulSet.
+   */
+  claimLabels?: Record<string, string | undefined> | undefined;
   /** Null once there is a store. */
   restore: RestoreSource | null;
 }
@@ -109,6 +112,7 @@ export interface StatefulSetFacts {
 export function desiredStatefulSet(cluster: KvorumCluster, facts: StatefulSetFacts): DesiredObject {
   const names = namesOf(cluster.name);
   const { volumeSize, volumeClass } = facts;
+  const claimLabels = facts.claimLabels ?? { ...workerSelector(cluster.name), ...notForVelero };
   return {
     resource: 'statefulsets',
     name: names.workers,
@@ -123,12 +127,12 @@ export function desiredStatefulSet(cluster: KvorumCluster, facts: StatefulSetFac
         persistentVolumeClaimRetentionPolicy: { whenDeleted: 'Retain', whenScaled: 'Retain' },
         revisionHistoryLimit: 5,
         selector: { matchLabels: workerSelector(cluster.name) },
-        template: desiredPod(cluster, facts.streams, facts.restore),
+        template: desiredPod(cluster, facts.restore),
         volumeClaimTemplates: [
           {
             apiVersion: 'v1',
             kind: 'PersistentVolumeClaim',
-            metadata: { name: dataVolume, labels: workerSelector(cluster.name) },
+            metadata: { name: dataVolume, labels: claimLabels },
             spec: {
               accessModes: ['ReadWriteOnce'],
               resources: { requests: { storage: volumeSize } },

@@ -18,17 +18,16 @@ import { entryParts } from './client-entry.js';
 import { clusterIdOf } from './cluster-spec.js';
 import {
   clientPort,
-  closedAnnotation,
   dataVolume,
   labelsOf,
   namesOf,
   opsPort,
   peerPort,
+  secureDefaultsAnnotations,
   workerSelector,
 } from './object-names.js';
 import type { RestoreSource } from './restore-source.js';
-import { keyVolumes, streamVariables } from './stream-mode.js';
-import type { StreamMode } from './stream-mode.js';
+import { clusterKeyParts } from './cluster-key-volume.js';
 import { notForVelero } from './velero.js';
 
 const dataDir = '/data';
@@ -60,14 +59,10 @@ const scrapeAnnotations = {
 };
 
 /** `restore`: what pods read a backup from; null once there is a store. */
-export function desiredPod(
-  cluster: KvorumCluster,
-  streams: StreamMode,
-  restore: RestoreSource | null,
-): Json<V1PodTemplateSpec> {
+export function desiredPod(cluster: KvorumCluster, restore: RestoreSource | null): Json<V1PodTemplateSpec> {
   const { spec, name } = cluster;
   const { pod } = spec;
-  const key = keyVolumes(streams, namesOf(name).clusterKey);
+  const key = clusterKeyParts(name);
   const secret = (restore?.secretName ?? '') === '' ? spec.backup.secret : (restore?.secretName ?? '');
   const backup = backupParts(secret);
   const identity = identityOf(cluster, restore);
@@ -81,7 +76,7 @@ export function desiredPod(
       annotations: {
         ...scrapeAnnotations,
         ...pod.annotations,
-        ...(cluster.begunClosed ? { [closedAnnotation]: 'true' } : {}),
+        ...secureDefaultsAnnotations,
       },
     },
     spec: {
@@ -91,7 +86,7 @@ export function desiredPod(
       securityContext: podSecurity,
       ...placement(name, spec),
       ...(spec.imagePullSecrets.length === 0 ? {} : { imagePullSecrets: spec.imagePullSecrets }),
-      containers: [container(cluster, streams, mounts, variables)],
+      containers: [container(cluster, mounts, variables)],
       volumes: [{ name: 'tmp', emptyDir: {} }, ...parts.flatMap(({ volumes }) => volumes)],
     },
   };
@@ -144,7 +139,6 @@ function placement(name: string, { pod }: ClusterSpec): Json<V1PodSpec> {
 
 function container(
   cluster: KvorumCluster,
-  streams: StreamMode,
   mounts: Json<V1VolumeMount>[],
   variables: Record<string, string>,
 ): Json<V1Container> {
@@ -160,7 +154,7 @@ function container(
     image: spec.image,
     imagePullPolicy: spec.imagePullPolicy,
     command: ['node', ...workerNodeOptions, 'dist/node/main.js'],
-    env: environment(cluster, streams, variables),
+    env: environment(cluster, variables),
     ports: [
       { name: 'http', containerPort: clientPort, protocol: 'TCP' },
       { name: 'peer', containerPort: peerPort, protocol: 'TCP' },
@@ -177,11 +171,7 @@ function container(
 }
 
 /** `variables`: for those who write and read backups. */
-function environment(
-  cluster: KvorumCluster,
-  streams: StreamMode,
-  variables: Record<string, string>,
-): Json<V1EnvVar>[] {
+function environment(cluster: KvorumCluster, variables: Record<string, string>): Json<V1EnvVar>[] {
   const { heartbeatMs, suspicionMs, copiesMax, copyBytesPerSecondMax, reads } = cluster.spec;
   const { allowedHosts, allowedOrigins } = cluster.spec;
   const values: Record<string, string> = {
@@ -191,7 +181,7 @@ function environment(
     KVORUM_PORT: String(clientPort),
     KVORUM_PEER_PORT: String(peerPort),
     KVORUM_OPS_PORT: String(opsPort),
-    ...streamVariables(streams),
+    ...clusterKeyParts(cluster.name).variables,
     // What is allowed, and whether anybody is asked, changes without a restart.
     KVORUM_WAIT_FOR_ACCESS: 'true',
     KVORUM_LINGER: `${lingerSeconds}s`,

@@ -29,8 +29,11 @@ export interface ObjectNames {
   backupIdentity: string;
 }
 
-/** On the ring's ConfigMap and the workers' pods, see `cluster-beginning.ts`. */
-export const closedAnnotation = 'kvorum.dev/begun-closed';
+/**
+ * Annotations of the ring's ConfigMap and the worker pods. This operator never reads them. After a rollback,
+ * the operator of release 0.2.0 defaults to authentication and TLS only if it finds them.
+ */
+export const secureDefaultsAnnotations = { 'kvorum.dev/begun-closed': 'true' } as const;
 /** The maximum of `spec.workers`. It also bounds counts that are read from other objects. */
 export const workersMax = 1_000;
 export const dataVolume = 'data';

@@ -46,8 +46,6 @@ export interface Observation {
   backup: BackupSnapshot;
   /** Why clients have no certificate to see; '' if they have, or need none. */
   certificateProblem: string;
-  /** How long all workers must have had the key before those without it are refused. */
-  plainGraceMs: number;
   /** Milliseconds since 1970. */
   wallMs: number;
 }

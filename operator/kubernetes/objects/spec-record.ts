@@ -12,12 +12,10 @@
  */
 import { uidOf } from '../api/api-objects.js';
 import type { ApiObject } from '../api/api-objects.js';
-import { explicitEntryOf } from './cluster-spec.js';
-import type { ExplicitEntry } from './cluster-spec.js';
 import { fieldsOf, isFields, limitDepth } from './untrusted-fields.js';
 import type { Fields } from './untrusted-fields.js';
 
-export interface SpecRecord extends ExplicitEntry {
+export interface SpecRecord {
   /** The UID of the KvorumCluster that `spec` was read from. */
   uid: string;
   generation: number;
@@ -28,15 +26,12 @@ export interface SpecRecord extends ExplicitEntry {
   retained: Fields;
 }
 
-export const emptyRecord: SpecRecord = {
-  ...{ uid: '', generation: 0, revision: 0 },
-  ...{ spec: {}, retained: {}, auth: null, tls: null },
-};
+export const emptyRecord: SpecRecord = { uid: '', generation: 0, revision: 0, spec: {}, retained: {} };
 
 /** Optional fields whose absence is always accepted. */
 const neverRetained = new Set([
-  // These permit something unsafe.
-  ...['plainStreams', 'acceptLoss'],
+  // This permits something unsafe.
+  'acceptLoss',
   // Every released CRD defines these, so only a user can have removed them.
   ...['replicationFactor', 'image', 'imagePullSecrets', 'storage.className'],
   ...['resources', 'resources.requests', 'resources.limits'],
@@ -74,16 +69,13 @@ function possiblyPruned(record: SpecRecord, object: ApiObject, revision: number)
  */
 export function updateRecord(previous: SpecRecord, object: ApiObject, revision: number): SpecRecord {
   const spec = specOf(object);
-  const explicit = explicitEntryOf(spec.clients);
-  // The modes outlive the object: its workers and data can, too.
-  const modes = { auth: explicit.auth ?? previous.auth, tls: explicit.tls ?? previous.tls };
   const record = previous.uid === uidOf(object) ? previous : emptyRecord;
   const retained = Object.fromEntries(
     Object.entries(possiblyPruned(record, object, revision)).filter(([path]) => isMissing(spec, path)),
   );
-  if (!hasMarker(object, revision)) return { ...record, retained, ...modes };
+  if (!hasMarker(object, revision)) return { ...record, retained };
   const generation = object.metadata?.generation ?? 0;
-  return { uid: uidOf(object), generation, revision, spec, retained, ...modes };
+  return { uid: uidOf(object), generation, revision, spec, retained };
 }
 
 /** Returns the spec to act on. `record` must have been updated with `object`. */
@@ -122,18 +114,17 @@ function isMissing(spec: Fields, path: string): boolean {
   return isFields(parent) && parent[member ?? name] === undefined;
 }
 
-/** Parses a stored record. If it is malformed, returns one with the strictest modes and no spec. */
+/** Parses a stored record. If it is malformed, returns the empty record. */
 export function parseRecord(text: string): SpecRecord {
-  const strictest: SpecRecord = { ...emptyRecord, auth: 'enforce', tls: 'required' };
   let fields: Fields;
   try {
     fields = fieldsOf(limitDepth(JSON.parse(text), 34));
   } catch {
-    return strictest;
+    return emptyRecord;
   }
-  const { uid, generation, revision, spec, retained, auth, tls } = fields;
+  const { uid, generation, revision, spec, retained } = fields;
   if (typeof uid !== 'string' || typeof generation !== 'number' || typeof revision !== 'number')
-    return strictest;
-  if (!isFields(spec) || !isFields(retained) || auth === undefined || tls === undefined) return strictest;
-  return { uid, generation, revision, spec, retained, ...explicitEntryOf({ auth, tls }) };
+    return emptyRecord;
+  if (!isFields(spec) || !isFields(retained)) return emptyRecord;
+  return { uid, generation, revision, spec, retained };
 }

@@ -3,7 +3,7 @@ import { accessStatusOf } from '../access/access-status.js';
 import { entryOf } from '../objects/cluster-spec.js';
 import type { Observation } from '../objects/observation.js';
 
-const howTo = "docs/security.md, 'Close a store that is open', says how to change that";
+const howTo = "docs/security.md, 'Enable authentication and TLS on an existing cluster', has the steps";
 
 /** Null if clients need a token and TLS. */
 export function clientRisk({

@@ -13,7 +13,6 @@ import { toldCounts, viewOf } from '../objects/observation.js';
 import type { ClusterView, Observation } from '../objects/observation.js';
 import { planClaims } from './plan-claims.js';
 import { planRestore } from './plan-restore.js';
-import { planStreams } from './plan-streams.js';
 import { planRollout } from './plan-rollout.js';
 import type { RolloutPlan } from './plan-rollout.js';
 import { planScale } from './plan-scale.js';
@@ -47,7 +46,7 @@ export function planCluster(observation: Observation): ClusterPlan {
   const scale = planScale(observation, view);
   const { cluster, controller } = observation;
   const { paused } = cluster.spec;
-  // Without a usable cluster key, a new or restarted worker would fail or accept unauthenticated peers.
+  // Without a usable cluster key, a new or restarted worker could not start.
   const isBlocked = observation.isSuspended || observation.keyProblem !== '';
   const frozen = paused || cluster.deleted || cluster.problems.length > 0 || isBlocked;
   const rollout = planRollout(observation, view, scale.leaving);
@@ -75,7 +74,7 @@ export function planCluster(observation: Observation): ClusterPlan {
       ...(frozen ? [] : [...desiredServices(cluster), ...planClaims(observation)]),
       ...budgetOf(observation, frozen),
     ],
-    statefulSet: frozen ? null : statefulSetOf(observation, view, scale),
+    statefulSet: frozen ? null : statefulSetOf(observation, scale),
   };
 }
 
@@ -99,15 +98,15 @@ function podCount({ pods }: Observation, { names }: ClusterView): number {
   return Math.max(0, ...pods.map((pod) => (ordinalOf(names, nameOf(pod)) ?? -1) + 1));
 }
 
-function statefulSetOf(observation: Observation, view: ClusterView, scale: ScalePlan): DesiredObject {
+function statefulSetOf(observation: Observation, scale: ScalePlan): DesiredObject {
   const { cluster, statefulSet } = observation;
-  const template = statefulSet?.spec?.volumeClaimTemplates?.[0]?.spec;
+  const template = statefulSet?.spec?.volumeClaimTemplates?.[0];
   const { size, className } = cluster.spec.storage;
   return desiredStatefulSet(cluster, {
     replicas: scale.replicas,
-    volumeSize: template?.resources?.requests?.storage ?? size,
-    volumeClass: statefulSet === null ? className : (template?.storageClassName ?? ''),
-    streams: planStreams(observation, view),
+    volumeSize: template?.spec?.resources?.requests?.storage ?? size,
+    volumeClass: statefulSet === null ? className : (template?.spec?.storageClassName ?? ''),
+    claimLabels: template?.metadata?.labels,
     restore: planRestore(observation),
   });
 }

@@ -3,12 +3,11 @@
  * sentence.
  */
 import { permanentFailureIn } from '../../../core/backup/restore-message.js';
-import type { PodSpec } from '../api/api-objects.js';
 import { noPartitions } from '../../../core/control/status/cluster-status.js';
 import type { PartitionCounts } from '../../../core/control/status/cluster-status.js';
 import type { RingRecord } from '../../../core/ring/ring-record.js';
 import { toldCounts } from '../objects/observation.js';
-import { streamModeOf } from '../objects/stream-mode.js';
+import { requiresClusterKey } from '../objects/cluster-key-volume.js';
 import type { ClusterView, Observation, WorkerView } from '../objects/observation.js';
 import type { RolloutPlan } from './plan-rollout.js';
 import type { ScalePlan } from './plan-scale.js';
@@ -269,22 +268,16 @@ function replication({ observation }: StatusFacts): StatusCondition {
 
 /** Who can get at the data: by the peer ports, or as a client. */
 function security(observation: Observation): StatusCondition {
-  const { cluster, statefulSet, pods, keyProblem } = observation;
-  const isSecured = (spec: PodSpec | undefined) => streamModeOf(spec) === 'secured';
-  const secured = pods.filter(({ spec }) => isSecured(spec)).length;
+  const { pods, keyProblem } = observation;
   const open = (reason: string, message: string): StatusCondition => {
     return { type: 'Secured', status: 'False', reason, message };
   };
-  const risk = 'Whoever reaches a peer port can read and destroy all data';
   if (keyProblem !== '') return open('NoClusterKey', keyProblem);
   if (pods.length === 0) return open('Starting', 'There are no workers yet');
-  if (cluster.spec.plainStreams) {
-    return secured === 0
-      ? open('PlainStreams', `${risk}, while spec.plainStreams is set`)
-      : open('RollingOut', `${secured} of ${pods.length} workers take nobody without the cluster key yet`);
-  }
-  if (secured < pods.length || !isSecured(statefulSet?.spec?.template?.spec)) {
-    return open('KeyIsNew', `${risk}, until all workers have had the cluster key for a while`);
+  const plaintext = pods.filter(({ spec }) => !requiresClusterKey(spec)).length;
+  if (plaintext > 0) {
+    const workers = `${plaintext} of ${pods.length} workers`;
+    return open('PlaintextPeers', `${workers} accept peers without the cluster key until they are replaced`);
   }
   const risky = clientRisk(observation);
   if (risky !== null) return open(risky.reason, risky.message);

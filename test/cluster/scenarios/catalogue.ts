@@ -65,7 +65,7 @@ export const scenarios: Scenario[] = [
   { name: 'reinstall', needs: [], run: reinstall },
   { name: 'everything-burns', needs: [], run: everythingBurns },
   { name: 'backup-procedures', needs: [], run: backupProcedures },
-  // These two install their own clusters, in other namespaces.
+  // These two install their own clusters, in other namespaces. The second also removes the main one.
   { name: 'no-cluster-key', needs: [], run: noClusterKey },
   { name: 'older-operator', needs: [], run: olderOperator },
   // It removes the store, and begins another with the earlier release.

@@ -89,8 +89,8 @@ async function rollOut(
 }
 
 /**
- * A store that an earlier release has made: to this release, back, and forward again, under one load. This
- * release gives the store a key, and before the way back it has to let those in that have none.
+ * Creates a cluster with the earlier release, then upgrades it, rolls it back and upgrades it again under load.
+ * Each step runs workers of both releases together, and updates a StatefulSet that the earlier operator created.
  */
 export async function earlierRelease(trial: Trial): Promise<void> {
   const { kubernetes, installation } = trial;
@@ -101,21 +101,10 @@ export async function earlierRelease(trial: Trial): Promise<void> {
   });
   trial.forgetLoad();
   await trial.helmUpgrade(['--wait', '--timeout', '3m'], earlier.image, earlier.chart);
-  const soon = [
-    '--set',
-    'operator.extraEnv[0].name=KVORUM_PLAIN_GRACE',
-    '--set-string',
-    'operator.extraEnv[0].value=10s',
-  ];
   const steps = [
-    { image, chart, to: 'to this release', options: soon, secured: 'ClientsOpen' },
-    {
-      ...{ image, chart, to: 'plain streams allowed' },
-      options: [...soon, '--set', 'cluster.plainStreams=true'],
-      secured: 'PlainStreams',
-    },
-    { ...earlier, to: 'back', options: [] },
-    { image, chart, to: 'forward again', options: soon, secured: 'ClientsOpen' },
+    { image, chart, to: 'upgrade' },
+    { ...earlier, to: 'rollback' },
+    { image, chart, to: 'second upgrade' },
   ];
   await trial.underLoad(
     'earlier release, this, back, forward',
@@ -125,16 +114,13 @@ export async function earlierRelease(trial: Trial): Promise<void> {
       const problems: string[] = [];
       const remarks: string[] = [];
       for (const step of steps) {
-        const outcome = await rollOut(trial, step.image, (to) =>
-          // A store that was open stays so. Helm refuses values that the definition of before lacks.
-          trial.helmUpgrade(step.options, to, step.chart, []),
-        );
+        const outcome = await rollOut(trial, step.image, (to) => trial.helmUpgrade([], to, step.chart));
         problems.push(...outcome.problems);
         remarks.push(...outcome.remarks.map((remark) => `${step.to}: ${remark}`));
-        await waitFor(`${step.to}: ${step.secured ?? 'no key'}`, rolloutMsMax, async () => {
-          const found = await kubernetes.condition('Secured');
-          return step.secured === undefined || found?.reason === step.secured ? true : undefined;
-        });
+        // The load generator needs anonymous plaintext access. Any other reason indicates a problem with peers.
+        await waitFor(`${step.to}: Secured has the reason ClientsOpen`, rolloutMsMax, async () =>
+          (await kubernetes.condition('Secured'))?.reason === 'ClientsOpen' ? true : undefined,
+        );
         await kubernetes.waitUntilReplicated(300_000);
       }
       return { harmedAt, problems, remarks };

@@ -34,6 +34,9 @@ export function olderOperator(trial: Trial): Promise<void> {
   return recorded(trial, 'older operator elsewhere', 'authentication and backups unchanged', async (row) => {
     const [own, other] = [separateTrial(trial, 'current'), separateTrial(trial, 'older')];
     try {
+      // An operator left by a previous scenario would restore the CRD that must stay outdated.
+      await uninstall(trial);
+      trial.forgetLoad();
       const upgrade = await installUpgraded(own);
       const { image, chart } = trial.installation.earlier;
       const tiny = settings('cluster.workers=1', 'cluster.replicationFactor=1', 'cluster.partitions=1');
@@ -55,17 +58,23 @@ export function olderOperator(trial: Trial): Promise<void> {
 }
 
 /**
- * Creates a cluster with the earlier release, whose defaults may be open, then upgrades and secures it.
+ * Creates a cluster with the earlier release and its default security settings, then upgrades it.
  * Returns a function that repeats the last upgrade with additional values.
  */
 async function installUpgraded(own: Trial): Promise<(...values: string[]) => Promise<void>> {
   const { kubernetes, installation } = own;
   const { earlier, image, chart } = installation;
   const place = await backupPlace(own);
-  await own.helmUpgrade(['--wait', '--force-conflicts', ...settings(...small)], earlier.image, earlier.chart);
+  await own.helmUpgrade(
+    ['--wait', '--force-conflicts', ...settings(...small)],
+    earlier.image,
+    earlier.chart,
+    [],
+  );
   await own.helmUpgrade(settings(...small), image, chart, []);
   await kubernetes.kubectl(['rollout', 'status', `deployment/${kubernetes.release}-operator`], { timeoutMs });
   await waitForCrd(kubernetes, 'current');
+  // Plaintext lets `anonymousPut` reach the authentication check.
   const secured = settings('cluster.clients.auth=enforce', 'cluster.clients.tls=optional');
   const backup = ['--set-json', `cluster.backup=${JSON.stringify(place)}`];
   const upgrade = (...values: string[]) =>

@@ -193,17 +193,16 @@ describe('processes of the cluster', () => {
     'come by its key, whatever clients do: %s',
     async (mode) => {
       const { api } = await started(mode);
-      const answer = await askProcess({ keys, allowsPlain: false }, question(api));
+      const answer = await askProcess(keys, question(api));
       expect(answer).toMatchObject({ seenBy: 'a' });
-      await expect(askProcess({ keys: strangers, allowsPlain: false }, question(api))).rejects.toThrow();
+      await expect(askProcess(strangers, question(api))).rejects.toThrow();
     },
   );
 
-  it('speak in plain with those of a release without keys, where that is allowed', async () => {
+  it('do not fall back to plaintext', async () => {
     const api = await new RunningApi().start();
     apis.push(api);
-    expect(await askProcess({ keys, allowsPlain: true }, question(api))).toMatchObject({ seenBy: 'a' });
-    await expect(askProcess({ keys, allowsPlain: false }, question(api))).rejects.toThrow();
+    await expect(askProcess(keys, question(api))).rejects.toThrow();
   });
 });
 

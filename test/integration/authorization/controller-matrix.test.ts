@@ -1,6 +1,7 @@
 /** The controller's authorization matrix, in local mode and in Kubernetes mode. */
 import type { Server } from 'node:http';
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals';
+import { ClientTls } from '../../../node/api/http/client-tls.js';
 import { backupAuthorizer } from '../../../operator/backup/backup-authorizer.js';
 import type { BackupRoutesOptions } from '../../../operator/backup/backup-routes.js';
 import { LivePage } from '../../../operator/page/live-page.js';
@@ -20,6 +21,7 @@ import { RunningApi } from '../api/running-api.js';
 import { methods, routesWithoutEntry } from './express-routes.js';
 import { admin, callers, SecuredApi, send } from './secured-api.js';
 import type { HttpRequest } from './secured-api.js';
+import { testKeys } from '../../support/cluster-keys.js';
 
 const get = (...targets: string[]) => targets.map((target): HttpRequest => ({ method: 'GET', target }));
 const views = get(
@@ -34,14 +36,14 @@ const startBackup = {
 };
 
 const secured = new SecuredApi();
-const open = new RunningApi();
+const open = new RunningApi({}, { tls: new ClientTls('none', null, testKeys) });
 const folder = mkdtempSync(path.join(tmpdir(), 'kvorum-matrix-'));
 const logLines: string[] = [];
 let workerUrls: string[] = [];
 let backupsStarted = 0;
 
 const backups = {
-  authorize: backupAuthorizer({ keys: null, allowsPlain: true }, () => workerUrls),
+  authorize: backupAuthorizer(testKeys, () => workerUrls),
   backups: {
     begin: () => ({ id: `backup-${(backupsStarted += 1)}` }),
     progress: (id: string) => ({ id }),

@@ -5,6 +5,7 @@ import type { IncomingMessage } from 'node:http';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { Verb } from '../../../core/access/rights.js';
 import { AccessGate } from '../../../node/api/access/access-gate.js';
+import { ClientTls } from '../../../node/api/http/client-tls.js';
 import type { Store, WatchSink } from '../../../node/ports.js';
 import { Change } from '../../../node/watch/change.js';
 import type { Grant } from '../../../platform/access/access-document.js';
@@ -12,6 +13,7 @@ import type { AuditLine } from '../../../platform/access/audit-log.js';
 import type { AuthMode } from '../../../platform/access/auth-mode.js';
 import { hashOfToken, newToken } from '../../../platform/access/static-token.js';
 import type { SubjectLimits } from '../../../platform/access/subject-limits.js';
+import { testKeys } from '../../support/cluster-keys.js';
 import { MemoryStore } from '../api/memory-store.js';
 import { RunningApi } from '../api/running-api.js';
 
@@ -132,7 +134,7 @@ export class SecuredApi {
       watch: (watch, sink) => this.store.watch(watch, sink),
       ring: () => this.store.ring(),
     };
-    this.api = new RunningApi({}, { store, gate: this.gate });
+    this.api = new RunningApi({}, { store, gate: this.gate, tls: new ClientTls('none', null, testKeys) });
     this.adopt([]);
   }
 

@@ -294,15 +294,12 @@ describeWith('helm')('the rendered chart', () => {
       template(...options).find(({ kind }) => kind === 'KvorumAccess')?.spec?.subjects;
     expect(own()).toEqual([{ serviceAccount: { namespace: 'shop', name: '*' } }]);
     expect(own('--set', 'cluster.clients.ownNamespace=false')).toBeUndefined();
-    // The definition is not there yet, in an upgrade from a release that had none.
-    expect(own('--is-upgrade')).toBeUndefined();
-    expect(own('--is-upgrade', '--api-versions', 'kvorum.dev/v1alpha1/KvorumAccess')).toBeDefined();
+    expect(own('--is-upgrade')).toBeDefined();
   });
 
-  it('says what to do first where the cluster does not know a value yet', () => {
-    const upgrade = ['--is-upgrade', '--set', 'cluster.clients.auth=enforce'];
-    expect(() => template(...upgrade)).toThrow('upgrade without cluster.clients first');
-    expect(template(...upgrade, '--api-versions', 'kvorum.dev/v1alpha1/KvorumAccess')).toBeDefined();
+  it('rejects plainStreams=true, and accepts the false that --reuse-values carries over', () => {
+    expect(() => template('--set', 'cluster.plainStreams=true')).toThrow('no longer supported');
+    expect(template('--set', 'cluster.plainStreams=false')).toEqual(template());
   });
 
   it('asks for no right by wildcard or over others’ secrets, and cluster-wide only to read', () => {

@@ -166,7 +166,6 @@ describe.each(targets)('contract of the API server ($name)', ({ open }) => {
       replicas: 0,
       volumeSize: '1Gi',
       volumeClass: '',
-      streams: 'secured' as const,
       restore: null,
     };
     for (const { resource, name, body } of [

@@ -1,12 +1,8 @@
-/**
- * How clients get into a cluster on Kubernetes: closed if it is new, as before if it is not, and the
- * certificate.
- */
+/** Client authentication and TLS on Kubernetes: the defaults, changes of mode, and the certificate. */
 import { X509Certificate } from 'node:crypto';
 import { describe, expect, it, jest } from '@jest/globals';
-import type { ConfigMap, Secret, StatefulSet } from '../../../operator/kubernetes/api/api-objects.js';
+import type { ConfigMap, Secret } from '../../../operator/kubernetes/api/api-objects.js';
 import { readRules } from '../../../platform/access/access-rules.js';
-import { closedAnnotation } from '../../../operator/kubernetes/objects/object-names.js';
 import type { StoredObject } from '../../support/fake-api/fake-objects.js';
 import { ModelCluster, namespace } from './model-cluster.js';
 
@@ -65,21 +61,6 @@ const ports = (cluster: ModelCluster) =>
     ({ port }) => port,
   );
 
-/** As an operator of an earlier release leaves it. */
-function madeEarlier(cluster: ModelCluster): void {
-  for (const [collection, name] of [
-    ['api/v1/configmaps', 'kv-ring'],
-    ['apis/apps/v1/statefulsets', 'kv-worker'],
-  ] as const) {
-    cluster.api.update(object(cluster, collection, name), (copy) => {
-      delete copy.metadata.annotations?.[closedAnnotation];
-      delete (copy as StatefulSet).spec?.template?.metadata?.annotations?.[closedAnnotation];
-    });
-  }
-  for (const pod of cluster.pods())
-    cluster.api.update(pod, (copy) => delete copy.metadata.annotations?.[closedAnnotation]);
-}
-
 describe('a new cluster', () => {
   it('takes clients by TLS alone, with a certificate that they can believe', async () => {
     const cluster = await created();
@@ -110,15 +91,9 @@ describe('a new cluster', () => {
   });
 });
 
-it('a cluster from before stays open, says so, and is closed step by step', async () => {
+it('an open cluster reports it, and is secured step by step without a restart', async () => {
   const cluster = await created({ clients: { auth: 'open', tls: 'none' } });
-  cluster.operators[0]?.kill();
-  madeEarlier(cluster);
-  cluster.patchSpec({ clients: null });
-  cluster.startOperator();
-  await cluster.time.run(30_000);
-  expect([tlsOf(cluster), ports(cluster)]).toEqual(['none', [80]]);
-  expect(secured(cluster)?.message).toMatch(/spec\.clients\.auth is open.*Close a store that is open/);
+  expect(secured(cluster)?.message).toMatch(/spec\.clients\.auth is open.*Enable authentication and TLS/);
   const before = generation(cluster);
   cluster.patchSpec({ clients: { auth: 'enforce', tls: 'optional' } });
   await reached(

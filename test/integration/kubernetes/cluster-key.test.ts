@@ -1,8 +1,7 @@
-/** How a cluster on Kubernetes comes by its key: at once if it is new, else in two rollouts, and back. */
+/** The operator creates and maintains the Secret with the cluster key. */
 import { expect, it, jest } from '@jest/globals';
-import type { Secret, StatefulSet } from '../../../operator/kubernetes/api/api-objects.js';
-import { streamModeOf } from '../../../operator/kubernetes/objects/stream-mode.js';
-import type { StreamMode } from '../../../operator/kubernetes/objects/stream-mode.js';
+import type { Secret } from '../../../operator/kubernetes/api/api-objects.js';
+import { requiresClusterKey } from '../../../operator/kubernetes/objects/cluster-key-volume.js';
 import type { StoredObject } from '../../support/fake-api/fake-objects.js';
 import { ModelCluster } from './model-cluster.js';
 
@@ -29,61 +28,13 @@ function secret(cluster: ModelCluster): StoredObject {
 
 const textOf = (object: object) => Buffer.from((object as Secret).data?.keys ?? '', 'base64').toString();
 
-function statefulSet(cluster: ModelCluster): StoredObject {
-  const found = cluster.api.find('apis/apps/v1/statefulsets', 'kv-worker');
-  if (found === undefined) throw new Error('there is no StatefulSet');
-  return found;
-}
-
-const modeOf = (object: object) => streamModeOf((object as StatefulSet).spec?.template?.spec);
-
-/** What the pods say, each once. */
-function modes(cluster: ModelCluster): Set<StreamMode> {
-  return new Set(cluster.pods().map(({ spec }) => streamModeOf(spec)));
-}
-
-/** As an operator from before there were keys leaves it. */
-function forgetKey(cluster: ModelCluster): void {
-  cluster.api.update(statefulSet(cluster), (copy) => {
-    const { template } = (copy as StatefulSet).spec ?? {};
-    for (const container of template?.spec?.containers ?? []) {
-      container.env = container.env?.filter(({ name }) => name !== 'KVORUM_CLUSTER_KEY_FILE');
-    }
-  });
-}
+const securedPods = (cluster: ModelCluster) => cluster.pods().filter(({ spec }) => requiresClusterKey(spec));
 
 it('a new cluster takes nobody without its key', async () => {
   const cluster = await created();
   expect(textOf(secret(cluster))).toMatch(/^[0-9a-f]{64}\n$/);
-  expect(modes(cluster)).toEqual(new Set(['secured']));
+  expect(securedPods(cluster)).toHaveLength(4);
   expect(cluster.condition('Secured')).toBe('True');
-});
-
-it('one from before there were keys gets there in two rollouts', async () => {
-  const cluster = await created();
-  const seen: StreamMode[] = ['plain'];
-  cluster.api.listen(({ collection, object }) => {
-    if (collection !== 'apis/apps/v1/statefulsets') return;
-    const mode = modeOf(object);
-    if (mode !== seen.at(-1)) seen.push(mode);
-  });
-  forgetKey(cluster);
-  expect(modeOf(statefulSet(cluster))).toBe('plain');
-  await reached(cluster, () => modes(cluster).has('either') && modes(cluster).size === 1);
-  await reached(cluster, () => cluster.condition('Ready') === 'True');
-  expect(cluster.condition('Secured')).toBe('False');
-  await reached(cluster, () => cluster.condition('Secured') === 'True');
-  expect(modes(cluster)).toEqual(new Set(['secured']));
-  expect(seen).toEqual(['plain', 'either', 'secured']);
-});
-
-it('lets those without a key in again, for going back to an earlier release', async () => {
-  const cluster = await created();
-  cluster.patchSpec({ plainStreams: true });
-  await reached(cluster, () => modes(cluster).has('either') && modes(cluster).size === 1);
-  await cluster.time.run(120_000);
-  expect(modes(cluster)).toEqual(new Set(['either']));
-  expect(cluster.status.conditions?.find(({ type }) => type === 'Secured')?.reason).toBe('PlainStreams');
 });
 
 it('a Secret that was deleted comes back as it was', async () => {
@@ -104,6 +55,6 @@ it('a key that cannot be used changes nothing and is told', async () => {
   expect(cluster.status.conditions?.find(({ type }) => type === 'Secured')?.message).toMatch(
     /Secret kv-cluster-key, field keys, must hold one or two lines of 64 hexadecimal digits/,
   );
-  expect(modes(cluster)).toEqual(new Set(['secured']));
+  expect(securedPods(cluster)).toHaveLength(4);
   expect(cluster.condition('Ready')).toBe('True');
 });

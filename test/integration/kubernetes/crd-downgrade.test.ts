@@ -11,7 +11,7 @@ import { MemoryTransport } from '../../support/fake-api/memory-transport.js';
 import { definitions } from './model-cluster.js';
 import type { ModelCluster } from './model-cluster.js';
 import { conditionOf, create, grantAccess, killOperators, kvorumApi } from './secured-model.js';
-import { makeDefaultsOpen, newModel, policyOf, stored, until } from './secured-model.js';
+import { newModel, policyOf, stored, until } from './secured-model.js';
 
 jest.setTimeout(120_000);
 
@@ -30,7 +30,7 @@ function older(resource: CustomResource, fields: string[] = []): ApiObject {
   return definition;
 }
 
-const firstRelease = older('kvorumclusters', ['clients', 'backup', 'plainStreams']);
+const pruningCrd = older('kvorumclusters', ['clients', 'backup']);
 
 function install({ api }: ModelCluster, definition: ApiObject): void {
   const path = definitionPathOf(definition.metadata?.name ?? '');
@@ -69,7 +69,7 @@ async function running(permission: Permission, spec: object = { clients, backup 
   cluster.createCluster({ workers: 3, partitions: 2, ...spec });
   cluster.startOperator();
   await until(cluster, () => cluster.condition('Ready') === 'True');
-  makeDefaultsOpen(cluster);
+  killOperators(cluster);
   permissions[permission](cluster);
   await cluster.time.run(15_000);
   await until(cluster, () => cluster.condition('Ready') === 'True');
@@ -100,7 +100,7 @@ describe.each(Object.keys(permissions) as Permission[])('an operator that %s CRD
     const settings = observeSettings(cluster);
     const restart = () => restarts && (killOperators(cluster), permissions[permission](cluster));
     restart();
-    install(cluster, firstRelease);
+    install(cluster, pruningCrd);
     if (isWritten) cluster.patchSpec({ workers: 4 });
     expireWatches(cluster);
     // The failure of a worker gives the operator a reason to write the status.
@@ -133,7 +133,7 @@ describe('while the KvorumCluster CRD is outdated', () => {
     grantAccess(cluster, 'cart');
     await until(cluster, () => grants(cluster)?.length === 1);
     killOperators(cluster);
-    install(cluster, firstRelease);
+    install(cluster, pruningCrd);
     permissions['cannot read'](cluster);
     cluster.api.erase(stored(cluster, `${kvorumApi}/kvorumaccesses`, 'cart'));
     await until(cluster, () => grants(cluster)?.length === 0);
@@ -150,7 +150,7 @@ describe('while the KvorumCluster CRD is outdated', () => {
     const settings = observeSettings(cluster);
     killOperators(cluster);
     cluster.api.erase(stored(cluster, 'api/v1/configmaps', 'kv-spec'));
-    install(cluster, firstRelease);
+    install(cluster, pruningCrd);
     cluster.startOperator();
     await cluster.time.run(30_000);
     expect([...settings]).toEqual(['enforce required 1']);
@@ -163,7 +163,7 @@ describe('while the KvorumCluster CRD is outdated', () => {
     cluster.startOperator();
     await until(cluster, () => policyOf(cluster) !== undefined);
     const settings = observeSettings(cluster);
-    install(cluster, firstRelease);
+    install(cluster, pruningCrd);
     expireWatches(cluster);
     await cluster.time.run(20_000);
     expect([...settings]).toEqual(['open none 1']);
@@ -215,7 +215,7 @@ describe.each(customResources)('the CRD of %s', (resource) => {
 
 it('does not apply a CRD that has changed since it was compared', async () => {
   const cluster = newModel();
-  install(cluster, firstRelease);
+  install(cluster, pruningCrd);
   const { resourceVersion } = installed(cluster, 'kvorumclusters').metadata;
   install(cluster, older('kvorumclusters'));
   const transport = new MemoryTransport(cluster.api, cluster.time);

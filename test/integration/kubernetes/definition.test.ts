@@ -149,10 +149,6 @@ if (realCluster !== undefined) {
           body: withDescription(description),
           contentType: 'application/apply-patch+yaml',
         });
-      expect(await apply('kvorum-definition', 'true', 'of the first release')).toMatchObject({
-        type: 'done',
-      });
-      expect(await apply('helm', 'false', 'another')).toMatchObject({ type: 'refused', status: 409 });
       expect(await applyDefinition(transport, definition)).toBeNull();
       expect(await apply('helm', 'false', 'another')).toMatchObject({ type: 'done' });
       expect(await applyDefinition(transport, definition)).toBeNull();

@@ -4,13 +4,13 @@ import type { ApiObject, StatefulSet } from '../../../operator/kubernetes/api/ap
 import type { ApiRequest } from '../../../operator/kubernetes/api/api-transport.js';
 import { testRestoreJob } from '../../../operator/kubernetes/backups/test-restore-job.js';
 import { desiredClaimObjects } from '../../../operator/kubernetes/objects/backup-claims.js';
-import { streamModeOf } from '../../../operator/kubernetes/objects/stream-mode.js';
+import { requiresClusterKey } from '../../../operator/kubernetes/objects/cluster-key-volume.js';
 import { parseRestore } from '../../../operator/kubernetes/restores/restore-objects.js';
 import { clusterOf } from '../../support/cluster-of.js';
 import { failure } from '../../support/fake-api/fake-objects.js';
 import type { TransportFaults } from '../../support/fake-api/memory-transport.js';
 import type { ModelCluster } from './model-cluster.js';
-import { conditionOf, create, grantAccess, killOperators, makeDefaultsOpen } from './secured-model.js';
+import { conditionOf, create, grantAccess, killOperators } from './secured-model.js';
 import { newModel, policyOf, stored, until, workerLabels } from './secured-model.js';
 
 jest.setTimeout(120_000);
@@ -73,10 +73,10 @@ describe('without a cluster key', () => {
     const cluster = newModel();
     const forbidden = ({ path }: ApiRequest) => path.includes('/secrets') && cluster.now < 20_000;
     await running({}, { forbidden }, cluster);
-    expect(cluster.pods().map(({ spec }) => streamModeOf(spec))).toEqual(['secured', 'secured', 'secured']);
+    expect(cluster.pods().map(({ spec }) => requiresClusterKey(spec))).toEqual([true, true, true]);
   });
 
-  it('a running cluster is not changed, and its operator does not fall back to plaintext', async () => {
+  it('a running cluster is not changed, and its operator does not connect to workers', async () => {
     const cluster = await running();
     const pods = () => cluster.pods().map(({ metadata }) => metadata.uid);
     const before = pods();
@@ -85,7 +85,7 @@ describe('without a cluster key', () => {
     const { operator } = cluster.startOperator(forbidding('/secrets'));
     await cluster.time.run(30_000);
     expect(pods()).toEqual(before);
-    expect(operator.admission.allowsPlain).toBe(false);
+    expect(operator.status()).toBeNull();
     expect(conditionOf(cluster, 'Degraded')?.reason).toBe('NoClusterKey');
   });
 });
@@ -161,11 +161,11 @@ describe.each([{}, { backup: '2026-12-18T03-17-02Z' }])('with restore %j, which 
 describe('a running cluster', () => {
   it('survives an exception during reconciliation', async () => {
     const cluster = await running();
-    const statefulSet = stored(cluster, statefulSets, 'kv-worker');
+    const pod = stored(cluster, 'api/v1/pods', 'kv-worker-0');
     // A real API server never returns this.
-    cluster.api.update(statefulSet, (copy) => (copy.spec = { template: { spec: { containers: 7 } } }));
+    cluster.api.update(pod, (copy) => (copy.spec = { ...(pod.spec as object), containers: 7 }));
     await until(cluster, () => cluster.log.some((line) => line.includes('reconciliation failed')));
-    cluster.api.update(statefulSet, (copy) => (copy.spec = statefulSet.spec));
+    cluster.api.update(pod, (copy) => (copy.spec = pod.spec));
     cluster.patchSpec({ workers: 4 });
     await until(cluster, () => cluster.status.ready === '4/4');
     expect(cluster.operators).toHaveLength(1);
@@ -184,12 +184,12 @@ describe('a running cluster', () => {
     cluster.api.erase(stored(cluster, statefulSets, 'kv-worker'));
     await until(cluster, () => cluster.api.all(statefulSets).length > 0);
     const { spec } = stored(cluster, statefulSets, 'kv-worker') as StatefulSet;
-    expect(streamModeOf(spec?.template?.spec)).toBe('secured');
+    expect(requiresClusterKey(spec?.template?.spec)).toBe(true);
   });
 
   it('assumes the strictest modes if the spec has none and the record is corrupt', async () => {
     const cluster = await running(open);
-    makeDefaultsOpen(cluster);
+    killOperators(cluster);
     cluster.patchSpec({ clients: null });
     cluster.api.update(stored(cluster, 'api/v1/configmaps', 'kv-spec'), (copy) => (copy.data = {}));
     cluster.startOperator();
@@ -230,13 +230,13 @@ describe('an invalid value is reported and never replaced by a weaker default', 
   );
 });
 
-it('auxiliary pods require the cluster key even if workers do not', () => {
-  const cluster = clusterOf({ ...open, plainStreams: true, backup });
+it('auxiliary pods require the cluster key even if clients are not authenticated', () => {
+  const cluster = clusterOf({ ...open, backup });
   const [, server] = desiredClaimObjects(cluster, { name: 'kv-backups', claimName: 'backups', replicas: 1 });
   const target = cluster.spec.backup.target ?? { folder: '' };
   const job = testRestoreJob(cluster, { name: 'test', backup: 'a', target, identity: '' });
   for (const pod of [(server?.body as StatefulSet).spec?.template?.spec, job.spec?.template?.spec]) {
-    expect(streamModeOf(pod)).toBe('secured');
+    expect(requiresClusterKey(pod)).toBe(true);
     const key = pod?.volumes?.find(({ secret }) => secret?.secretName === 'kv-cluster-key');
     expect(key?.secret).toEqual({ secretName: 'kv-cluster-key', defaultMode: 0o440 });
     expect(pod?.automountServiceAccountToken).toBe(false);

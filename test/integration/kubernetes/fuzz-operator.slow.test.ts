@@ -1,6 +1,5 @@
 /** A running operator survives every JSON type in every field of the objects that users can edit. */
 import { expect, it, jest } from '@jest/globals';
-import { closedAnnotation } from '../../../operator/kubernetes/objects/object-names.js';
 import { restartAnnotation } from '../../../operator/kubernetes/objects/observation.js';
 import { decodeRingContents } from '../../../operator/kubernetes/ring-store/ring-encoding.js';
 import { exampleOf } from '../../support/custom-resource-examples.js';
@@ -104,7 +103,7 @@ it('survives any annotation of its StatefulSet and pods', async () => {
   const objects = [stored(cluster, 'apis/apps/v1/statefulsets', 'kv-worker'), ...cluster.pods()];
   const texts = Object.values(hostileValues({ depth }));
   for (const text of [...texts, '/', 'kv-worker-0/x', 'kv-worker-999999/x', '__proto__/x']) {
-    const annotations = { [restartAnnotation]: text, [closedAnnotation]: text };
+    const annotations = { [restartAnnotation]: text };
     for (const object of objects)
       cluster.api.update(object, (copy) => (copy.metadata.annotations = annotations));
     await cluster.time.run(1_000);

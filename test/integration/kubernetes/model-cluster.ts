@@ -193,7 +193,6 @@ export class ModelCluster implements WorkerDependencies {
       defaultImage: 'kvorum:default',
       leaseDurationMs: 6_000,
       leaseRetryMs: 1_000,
-      plainGraceMs: 60_000,
       limits: defaultLimits,
       createLinks: (id, _clusterId, _limits, inbox) => this.links(id, inbox),
       watchProcess: (address, ended) => this.watchOperator(address.host, ended),

@@ -1,8 +1,6 @@
 /** Helpers for tests of a model cluster whose workers receive access policies. */
 import { readRules } from '../../../platform/access/access-rules.js';
 import type { AccessRules } from '../../../platform/access/access-rules.js';
-import type { StatefulSet } from '../../../operator/kubernetes/api/api-objects.js';
-import { closedAnnotation } from '../../../operator/kubernetes/objects/object-names.js';
 import type { StoredObject } from '../../support/fake-api/fake-objects.js';
 import { ModelCluster, namespace } from './model-cluster.js';
 
@@ -41,18 +39,6 @@ export function grantAccess(cluster: ModelCluster, name: string, spec: object = 
     metadata: { name },
     spec: { cluster: 'kv', subjects, rules: [{ keys: ['*'], verbs: ['read'] }], ...spec },
   });
-}
-
-/** Kills the operators and makes the cluster look as if release 0.1.0 had created it. */
-export function makeDefaultsOpen(cluster: ModelCluster): void {
-  killOperators(cluster);
-  const ring = stored(cluster, 'api/v1/configmaps', 'kv-ring');
-  for (const object of [ring, stored(cluster, 'apis/apps/v1/statefulsets', 'kv-worker'), ...cluster.pods()]) {
-    cluster.api.update(object, (copy) => {
-      delete copy.metadata.annotations?.[closedAnnotation];
-      delete (copy as StatefulSet).spec?.template?.metadata?.annotations?.[closedAnnotation];
-    });
-  }
 }
 
 export const workerLabels = {

@@ -3,7 +3,7 @@ import { describe, expect, it, jest } from '@jest/globals';
 import type { ConfigMap, StatefulSet } from '../../../operator/kubernetes/api/api-objects.js';
 import { clusterOf } from '../../support/cluster-of.js';
 import type { ModelCluster } from './model-cluster.js';
-import { conditionOf, create, killOperators, kvorumApi, makeDefaultsOpen } from './secured-model.js';
+import { conditionOf, create, killOperators, kvorumApi } from './secured-model.js';
 import { newModel, policyOf, stored, until } from './secured-model.js';
 
 jest.setTimeout(120_000);
@@ -79,19 +79,9 @@ describe('write access to ConfigMaps does not weaken a cluster', () => {
   });
 });
 
-it('an open cluster of an earlier release stays open if only its ring remains', async () => {
-  const cluster = await running();
-  makeDefaultsOpen(cluster);
-  cluster.api.erase(stored(cluster, statefulSets, 'kv-worker'));
-  for (const pod of cluster.pods()) cluster.api.erase(pod);
-  cluster.startOperator();
-  await until(cluster, () => policyOf(cluster)?.mode === 'open');
-  expect(policyOf(cluster)?.tls).toBe('none');
-});
-
 it('an operator that may not read the record reports it and performs failover', async () => {
   const cluster = await running({ clients: { auth: 'enforce', tls: 'required' } });
-  makeDefaultsOpen(cluster);
+  killOperators(cluster);
   cluster.patchSpec({ clients: null });
   let isForbidden = true;
   cluster.startOperator({ forbidden: ({ path }) => isForbidden && path.endsWith('/kv-spec') });

@@ -22,7 +22,7 @@ it('labels the ring and the volumes, old ones too, and goes on where it may not'
   await reached(() => cluster.condition('Ready') === 'True' && said().every((value) => value === 'true'));
   expect(cluster.api.find('api/v1/configmaps', 'kv-ring')?.metadata.labels?.[label]).toBe('true');
 
-  // As an operator of an earlier release would have left them; one of them a person wants to have.
+  // PVCs from a claim template without the label. The user has opted the first one in.
   operator.kill();
   for (const [index, claim] of volumes().entries())
     cluster.api.update(claim, ({ metadata }) => {

@@ -9,6 +9,7 @@ import path from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, jest } from '@jest/globals';
 import { freePorts } from '../../process/free-ports.js';
 import { isRunning, StartedLauncher, temporaryFolder, until } from './started-launcher.js';
+import { testKeyText } from '../../support/cluster-keys.js';
 
 jest.setTimeout(180_000);
 
@@ -144,11 +145,23 @@ describe('every program', () => {
 
   const programs: [string, string[]][] = [
     ['launcher/main.js', []],
-    ['node/main.js', ['--id', 'w', '--cluster-id', 'c', '--plain-streams']],
-    ['operator/main.js', ['--cluster-id', 'c', '--plain-streams', '--workers', 'w@127.0.0.1:1:2']],
+    ['node/main.js', ['--id', 'w', '--cluster-id', 'c']],
+    ['operator/main.js', ['--cluster-id', 'c', '--workers', 'w@127.0.0.1:1:2']],
   ];
 
-  it.each(programs)('%s says once what a person has to put right', (program, options) => {
+  it.each(programs.slice(1))('%s does not start without a cluster key', (program, options) => {
+    const given = [...options, '--data-dir', path.join(folder, 'data')];
+    const pod: Record<string, string> = program.startsWith('node')
+      ? { KUBERNETES_SERVICE_HOST: '10.0.0.1' }
+      : {};
+    const { status, stderr } = run(program, given, { ...pod, KVORUM_PLAIN_STREAMS: 'true' });
+    expect([status, stderr]).toEqual([2, expect.stringContaining('--cluster-key-file must be given')]);
+  });
+
+  it.each(programs)('%s says once what a person has to put right', (program, required) => {
+    const keyFile = path.join(folder, 'key');
+    writeFileSync(keyFile, testKeyText);
+    const options = required.length === 0 ? [] : [...required, '--cluster-key-file', keyFile];
     const given = [...options, '--data-dir', path.join(folder, 'data')];
     const nowhere = run(program, [...given, '--host', 'no.such.host.invalid']);
     expect(nowhere.status).toBe(2);

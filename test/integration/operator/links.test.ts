@@ -1,5 +1,6 @@
 /** The controller's links to workers over real sockets. */
 import { createServer } from 'node:net';
+import type { Socket } from 'node:net';
 import { afterEach, describe, expect, it } from '@jest/globals';
 import { workerReportCodec } from '../../../core/protocol/control-message.js';
 import { helloCodec } from '../../../core/protocol/peer-message.js';
@@ -8,6 +9,7 @@ import { TcpLinks } from '../../../operator/links/tcp-links.js';
 import { SystemClock } from '../../../platform/time/clock.js';
 import { EndOfTick } from '../../../platform/time/end-of-tick.js';
 import { Metrics } from '../../../platform/metrics/metrics.js';
+import { accept } from '../../../platform/stream/carrier.js';
 import { preamble } from '../../../platform/stream/frame-parser.js';
 import { streamSettings } from '../../../platform/stream/framed-stream.js';
 import { StreamMetrics } from '../../../platform/stream/stream-metrics.js';
@@ -23,6 +25,7 @@ import {
   until,
 } from '../peers/peer-fixture.js';
 import type { WorkerReport } from '../../../core/protocol/control-message.js';
+import { testKeys } from '../../support/cluster-keys.js';
 
 afterEach(closeAll);
 
@@ -41,7 +44,7 @@ describe('links of a controller', () => {
         runId: 'r',
         pid: 1,
       },
-      admission: { keys: null, allowsPlain: true },
+      keys: testKeys,
       settings: streamSettings(
         { peerQueueBytesMax: 1_000_000, peerSilentMs: 1_500 },
         new SystemClock(),
@@ -107,8 +110,8 @@ describe('links of a controller', () => {
     const answer = Buffer.concat([preamble('stream'), framed(encode(helloCodec, helloOf({ id })))]);
     const server = createServer((socket) => {
       seen.taken += 1;
-      socket.on('error', () => undefined);
-      setTimeout(() => socket.write(answer), answerMs);
+      const respond = (secured: Socket) => setTimeout(() => secured.write(answer), answerMs);
+      accept(socket, testKeys, 5_000, respond, () => socket.destroy());
     });
     await new Promise<void>((resolve) => server.listen(0, host, resolve));
     closeLater(() => server.close());

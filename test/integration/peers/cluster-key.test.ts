@@ -9,12 +9,22 @@ import { afterAll, afterEach, describe, expect, it, jest } from '@jest/globals';
 import { helloCodec } from '../../../core/protocol/peer-message.js';
 import { encode } from '../../../core/protocol/wire.js';
 import { preamble } from '../../../platform/stream/frame-parser.js';
-import type { Admission } from '../../../platform/stream/carrier.js';
 import { ClusterKeyError } from '../../../platform/stream/cluster-keys.js';
+import type { ClusterKeys } from '../../../platform/stream/cluster-keys.js';
 import { KeyFile } from '../../../platform/stream/key-file.js';
 import { probeStream } from '../../../platform/stream/stream-probe.js';
 import type { ProbeOutcome } from '../../../core/control/control-event.js';
-import { closeAll, dial, framed, helloOf, host, join, startWorker, until } from './peer-fixture.js';
+import {
+  closeAll,
+  dial,
+  dialPlaintext,
+  framed,
+  helloOf,
+  host,
+  join,
+  startWorker,
+  until,
+} from './peer-fixture.js';
 
 const folder = mkdtempSync(path.join(tmpdir(), 'kvorum-keys-'));
 const [one, two] = ['11'.repeat(32), '22'.repeat(32)];
@@ -26,14 +36,12 @@ function keys(...lines: string[]): KeyFile {
   return new KeyFile(file);
 }
 
-function withKeys(...lines: string[]): { admission: Admission } {
-  return { admission: { keys: keys(...lines), allowsPlain: false } };
+function withKeys(...lines: string[]): { keys: ClusterKeys } {
+  return { keys: keys(...lines) };
 }
 
-const plain = { admission: { keys: null, allowsPlain: true } };
-
 /** Whether the two find each other, whichever of them opens the stream. */
-async function meet(first: { admission: Admission }, second: { admission: Admission }): Promise<boolean> {
+async function meet(first: { keys: ClusterKeys }, second: { keys: ClusterKeys }): Promise<boolean> {
   const met: boolean[] = [];
   for (const [a, b] of [
     [first, second],
@@ -85,45 +93,46 @@ describe('a stream under a key', () => {
     expect(await meet(withKeys(two, one), withKeys(two))).toBe(true);
   });
 
-  it('is refused to another key, and to none', async () => {
+  it('is rejected with another key', async () => {
     expect(await meet(withKeys(one), withKeys(two))).toBe(false);
-    expect(await meet(withKeys(one), plain)).toBe(false);
-  });
-
-  it('is plain between old and new while that is allowed', async () => {
-    const both = { admission: { keys: keys(one), allowsPlain: true } };
-    expect(await meet(both, plain)).toBe(true);
-    expect(await meet(both, withKeys(one))).toBe(true);
   });
 });
 
 it('a probe is answered under whatever key the two have in common', async () => {
   const worker = await startWorker('b', withKeys(two));
   const asker = await startWorker('a', withKeys(one, two));
-  const probe = (admission: Admission) =>
+  const probe = (known: ClusterKeys) =>
     new Promise<ProbeOutcome>((resolve) => {
-      const options = { ...asker.options, admission, timeoutMs: 1_000 };
+      const options = { ...asker.options, keys: known, timeoutMs: 1_000 };
       probeStream({ host, port: worker.port }, 'b', options, resolve);
     });
-  expect(await probe(asker.options.admission)).toBe('answered');
-  expect(await probe(plain.admission)).toBe('silent');
+  expect(await probe(asker.options.keys)).toBe('answered');
+  expect(await probe(keys(one))).toBe('silent');
 });
 
-it('a stranger learns nothing: not without the key, and not with another cluster’s name', async () => {
-  const secured = await startWorker('a', withKeys(one));
-  const open = await startWorker('b');
-  for (const { port, told } of [
-    { port: secured.port, told: 0 },
-    { port: open.port, told: 1 },
-  ]) {
-    const hello = encode(helloCodec, helloOf({ clusterId: 'guessed' }));
-    const visitor = dial(port, preamble('stream'), framed(hello));
+describe('a worker reveals nothing', () => {
+  /** Sends a Hello and returns everything that the worker sends before it closes the connection. */
+  async function responseTo(connect: typeof dial, port: number, clusterId: string): Promise<string> {
+    const socket = connect(port, preamble('stream'), framed(encode(helloCodec, helloOf({ clusterId }))));
     let received = '';
-    visitor.on('data', (chunk: Buffer) => (received += chunk.toString('latin1')));
-    await until('the end', () => visitor.closed);
-    expect(received.includes('store-') || received.includes('c1')).toBe(false);
-    expect(received.length > 0).toBe(told === 1);
+    socket.on('data', (chunk: Buffer) => (received += chunk.toString('latin1')));
+    await until('the end of the connection', () => socket.closed);
+    return received;
   }
+
+  it('to a plaintext peer, even one that knows the cluster ID', async () => {
+    const worker = await startWorker('b');
+    expect(await responseTo(dialPlaintext, worker.port, 'c1')).toBe('');
+    expect(await worker.count('streams_refused_total{reason="noKey"}')).toBe(1);
+    expect(worker.inbox.connected).toEqual([]);
+  });
+
+  it('to a peer with the key and another cluster ID', async () => {
+    const worker = await startWorker('b');
+    const response = await responseTo(dial, worker.port, 'guessed');
+    expect(response).not.toBe('');
+    expect(response).not.toMatch(/store-|c1/);
+  });
 });
 
 it('a key file is read again: what is changed counts, what cannot be used does not', () => {

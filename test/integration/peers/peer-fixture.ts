@@ -9,7 +9,8 @@ import { SystemClock } from '../../../platform/time/clock.js';
 import { EndOfTick } from '../../../platform/time/end-of-tick.js';
 import { createLogger } from '../../../platform/logger.js';
 import { Metrics } from '../../../platform/metrics/metrics.js';
-import type { Admission } from '../../../platform/stream/carrier.js';
+import { dial as dialWithKey } from '../../../platform/stream/carrier.js';
+import type { ClusterKeys } from '../../../platform/stream/cluster-keys.js';
 import { streamSettings } from '../../../platform/stream/framed-stream.js';
 import { StreamMetrics } from '../../../platform/stream/stream-metrics.js';
 import type { Socket } from 'node:net';
@@ -18,6 +19,7 @@ import type { PeerRun } from '../../../core/protocol/log-command.js';
 import type { Hello, PeerMessage } from '../../../core/protocol/peer-message.js';
 import type { Member } from '../../../core/ring/ring-record.js';
 import type { WorkerInbox } from '../../../node/ports.js';
+import { testKeys } from '../../support/cluster-keys.js';
 
 export const host = '127.0.0.1';
 export const logger = createLogger({ level: 'silent', format: 'json', fields: {} });
@@ -76,7 +78,7 @@ interface WorkerSettings {
   queueBytesMax?: number;
   silentMs?: number;
   seen?: Hello['seen'];
-  admission?: Admission;
+  keys?: ClusterKeys;
 }
 
 export async function startWorker(id: string, settings: WorkerSettings = {}) {
@@ -93,7 +95,7 @@ export async function startWorker(id: string, settings: WorkerSettings = {}) {
       runId: settings.runId ?? 'run-1',
       pid: 4_321,
     },
-    admission: settings.admission ?? { keys: null, allowsPlain: true },
+    keys: settings.keys ?? testKeys,
     settings: streamSettings(
       {
         peerQueueBytesMax: settings.queueBytesMax ?? defaultLimits.peerQueueBytesMax,
@@ -148,8 +150,17 @@ export function framed(payload: Uint8Array): Uint8Array {
   return frame;
 }
 
+/** Connects with the test key and sends `parts`. */
 export function dial(port: number, ...parts: Uint8Array[]): Socket {
-  const socket = connect({ host, port });
+  return send(dialWithKey({ host, port }, testKeys.forAttempt(0)), parts);
+}
+
+/** Connects without TLS and sends `parts`. */
+export function dialPlaintext(port: number, ...parts: Uint8Array[]): Socket {
+  return send(connect({ host, port }), parts);
+}
+
+function send(socket: Socket, parts: Uint8Array[]): Socket {
   socket.on('error', () => undefined);
   closers.push(() => socket.destroy());
   for (const part of parts) socket.write(part);

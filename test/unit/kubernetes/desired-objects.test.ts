@@ -34,7 +34,6 @@ function templateOf(spec: object): Template {
     replicas: 4,
     volumeSize: '10Gi',
     volumeClass: '',
-    streams: 'secured' as const,
     restore: null,
   };
   const { body } = desiredStatefulSet(clusterOf(spec), facts);
@@ -48,7 +47,6 @@ describe('objects of a cluster', () => {
       replicas: 4,
       volumeSize: '10Gi',
       volumeClass: '',
-      streams: 'secured' as const,
       restore: null,
     };
     const objects = [
@@ -70,7 +68,9 @@ describe('objects of a cluster', () => {
         },
       });
     }
-    expect(objects[1]?.body).toMatchObject({ spec: { ports: [{ port: 80, targetPort: 'http' }] } });
+    expect(objects[1]?.body).toMatchObject({
+      spec: { ports: [80, 443].map((port) => ({ port, targetPort: 'http' })) },
+    });
     expect(objects[3]?.body).toMatchObject({
       spec: {
         podManagementPolicy: 'Parallel',
@@ -80,17 +80,17 @@ describe('objects of a cluster', () => {
     });
   });
 
-  it('stay out of what Velero backs up, but for the template of claims, which never changes', () => {
-    const facts = { replicas: 4, volumeSize: '10Gi', volumeClass: '', streams: 'secured' as const };
+  it('are excluded from Velero backups, with their volumes', () => {
+    const facts = { replicas: 4, volumeSize: '10Gi', volumeClass: '' };
     const { body } = desiredStatefulSet(clusterOf({}), { ...facts, restore: null });
     const labels = { 'velero.io/exclude-from-backup': 'true' };
     expect(body).toMatchObject({ metadata: { labels }, spec: { template: { metadata: { labels } } } });
     const [claim] = (body as { spec: { volumeClaimTemplates: { metadata: object }[] } }).spec
       .volumeClaimTemplates;
-    // Of release 0.1.0, which would be refused with any other.
     expect(claim?.metadata).toEqual({
       name: 'data',
       labels: {
+        ...labels,
         'app.kubernetes.io/name': 'kvorum',
         'app.kubernetes.io/instance': 'kv',
         'app.kubernetes.io/component': 'worker',

@@ -33,8 +33,8 @@ it('plans for any KvorumCluster without weakening its modes', async () => {
   const previous = updateRecord(emptyRecord, objectOf(JSON.stringify(example)), 1);
   const failures = await failedMutations(example, (text) => {
     const object = objectOf(text);
-    const record = parseRecord(JSON.stringify(updateRecord(previous, object, 1)));
-    const cluster = parseKvorumCluster(object, null, { lastEntry: record });
+    parseRecord(JSON.stringify(updateRecord(previous, object, 1)));
+    const cluster = parseKvorumCluster(object, null);
     const observation = { ...base, cluster };
     const plan = planCluster(observation);
     const status = planStatus({ observation, ...plan, refusals: [] });
@@ -73,16 +73,14 @@ it('reads any spec record without weakening its modes', async () => {
     uid: 'uid-kv',
     generation: 1,
     revision: 1,
-    auth: 'enforce',
-    tls: 'required',
   };
   const document = { ...record, spec: { clients: { auth: 'enforce' } }, retained: { 'backup.log': {} } };
   const failures = await failedMutations(document, (text) => {
     const object = objectOf('{}');
     const updated = updateRecord(parseRecord(text), object, 1);
-    JSON.stringify([updated, effectiveSpec(updated, object)]);
-    // Null is valid: the spec has never had the field.
-    if (!text.includes('"auth":null')) expect(updated.auth).toBe('enforce');
+    const spec = effectiveSpec(updated, object);
+    JSON.stringify([updated, spec]);
+    expect(parseKvorumCluster({ ...object, spec } as ApiObject, null).spec.auth).toBe('enforce');
   });
   expect(failures).toEqual([]);
 });

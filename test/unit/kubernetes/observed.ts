@@ -99,7 +99,6 @@ export function observed(sketch: Sketch): Observation {
       },
     },
     keyProblem: '',
-    plainGraceMs: 600_000,
     wallMs,
   };
 }

@@ -4,7 +4,13 @@ import { agreeOn } from '../../../launcher/cluster-note.js';
 import type { ClusterNote, FolderFacts, WantedCluster } from '../../../launcher/cluster-note.js';
 
 function agreed(found: Partial<ClusterNote> | null, wanted: Partial<WantedCluster>, hasData = true) {
-  const known: ClusterNote = { formatVersion: 1, clusterId: 'c', partitions: 256, replicationFactor: 3 };
+  const known: ClusterNote = {
+    formatVersion: 1,
+    clusterId: 'c',
+    partitions: 256,
+    replicationFactor: 3,
+    replicationFactorChosen: false,
+  };
   const facts: FolderFacts = {
     folder: 'here',
     found: found === null ? null : { ...known, ...found },
@@ -24,12 +30,9 @@ describe('the replication factor of a data folder', () => {
     expect(factor(9)).toMatchObject({ replicationFactor: 3, replicationFactorChosen: false });
   });
 
-  it.each([
-    ['this release', { replicationFactorChosen: false }],
-    ['release 0.1.0', {}],
-  ])('grows with the workers where %s noted a smaller one', (_release, origin) => {
+  it('grows with the workers if the user did not set it', () => {
     for (const replicationFactor of [1, 2]) {
-      const note = agreed({ replicationFactor, ...origin }, {});
+      const note = agreed({ replicationFactor }, {});
       expect(note).toMatchObject({ replicationFactor: 3, replicationFactorChosen: false });
     }
   });
@@ -41,8 +44,6 @@ describe('the replication factor of a data folder', () => {
     expect(agreed(chosen as ClusterNote, { replicationFactor: 0 })).toMatchObject({
       ...{ replicationFactor: 3, replicationFactorChosen: false },
     });
-    // No default of release 0.1.0 was above three.
-    expect(agreed({ replicationFactor: 5 }, { workers: 5 })).toMatchObject({ replicationFactor: 5 });
   });
 
   it('is not lowered by starting fewer workers, which is refused', () => {

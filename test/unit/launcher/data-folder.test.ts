@@ -90,13 +90,4 @@ describe('a data folder', () => {
     writeFileSync(path.join(folder, 'cluster.json'), '');
     expect(() => opened()).toThrow('cluster.json is damaged: put it back, or choose another folder');
   });
-
-  it('holds a note that release 0.1.0 can read, and reads its note', () => {
-    makeWorkers(2);
-    const old = { formatVersion: 1, clusterId: 'c', partitions: 256, replicationFactor: 2 };
-    writeFileSync(path.join(folder, 'cluster.json'), JSON.stringify(old));
-    expect(opened()).toMatchObject({ clusterId: 'c', replicationFactor: 3, replicationFactorChosen: false });
-    const note: unknown = JSON.parse(readFileSync(path.join(folder, 'cluster.json'), 'utf8'));
-    expect(note).toMatchObject({ ...old, replicationFactor: 3 });
-  });
 });

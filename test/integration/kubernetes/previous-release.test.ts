@@ -1,0 +1,70 @@
+/** The operator takes over the objects of release 0.2.0, and leaves objects that 0.2.0 can take back. */
+import { expect, it, jest } from '@jest/globals';
+import type { StatefulSet } from '../../../operator/kubernetes/api/api-objects.js';
+import { workerLabels, conditionOf, killOperators, newModel } from './secured-model.js';
+import { policyOf, stored, until } from './secured-model.js';
+import type { ModelCluster } from './model-cluster.js';
+
+jest.setTimeout(120_000);
+
+const statefulSets = 'apis/apps/v1/statefulsets';
+const annotation = 'kvorum.dev/begun-closed';
+const statefulSetOf = (cluster: ModelCluster) => stored(cluster, statefulSets, 'kv-worker') as StatefulSet;
+
+/** Returns a running cluster whose operators have been stopped. */
+async function withoutOperator(spec: object = {}): Promise<ModelCluster> {
+  const cluster = newModel();
+  cluster.createCluster({ workers: 3, partitions: 2, ...spec });
+  cluster.startOperator();
+  await until(cluster, () => cluster.condition('Ready') === 'True' && policyOf(cluster) !== undefined);
+  killOperators(cluster);
+  return cluster;
+}
+
+function editStatefulSet(cluster: ModelCluster, edit: (copy: StatefulSet) => void): void {
+  cluster.api.update(stored(cluster, statefulSets, 'kv-worker'), (copy) => edit(copy));
+}
+
+it('keeps an immutable claim template without the Velero label, and labels new PVCs itself', async () => {
+  const cluster = await withoutOperator();
+  editStatefulSet(cluster, ({ spec }) => {
+    for (const claim of spec?.volumeClaimTemplates ?? [])
+      claim.metadata = { name: 'data', labels: workerLabels };
+  });
+  const templates = statefulSetOf(cluster).spec?.volumeClaimTemplates;
+  cluster.patchSpec({ workers: 4 });
+  cluster.startOperator();
+  await until(cluster, () => cluster.status.ready === '4/4');
+  expect(statefulSetOf(cluster).spec?.volumeClaimTemplates).toEqual(templates);
+  const claim = () => stored(cluster, 'api/v1/persistentvolumeclaims', 'data-kv-worker-3');
+  await until(cluster, () => claim().metadata.labels?.['velero.io/exclude-from-backup'] === 'true');
+});
+
+it('secures a cluster that was open by default, and keeps it secured after a rollback', async () => {
+  const cluster = await withoutOperator({ clients: { auth: 'open', tls: 'none' } });
+  const ring = () => stored(cluster, 'api/v1/configmaps', 'kv-ring');
+  for (const object of [ring(), ...cluster.pods()])
+    cluster.api.update(object, (copy) => delete copy.metadata.annotations?.[annotation]);
+  editStatefulSet(cluster, ({ spec }) => delete spec?.template?.metadata?.annotations?.[annotation]);
+  cluster.patchSpec({ clients: null });
+  cluster.startOperator();
+  await until(cluster, () => policyOf(cluster)?.mode === 'enforce');
+  expect(policyOf(cluster)?.tls).toBe('required');
+  // Without this annotation, the operator of 0.2.0 would default to no authentication.
+  await until(
+    cluster,
+    () => statefulSetOf(cluster).spec?.template?.metadata?.annotations?.[annotation] === 'true',
+  );
+});
+
+it('replaces workers that accept plaintext peers, and reports them until then', async () => {
+  const cluster = await withoutOperator({ plainStreams: true });
+  const variable = { name: 'KVORUM_PLAIN_STREAMS', value: 'true' };
+  for (const pod of cluster.pods())
+    cluster.api.update(pod, (copy) => (copy as typeof pod).spec?.containers?.[0]?.env?.push(variable));
+  cluster.patchSpec({ image: 'kvorum:2' });
+  cluster.startOperator();
+  await until(cluster, () => conditionOf(cluster, 'Secured')?.reason === 'PlaintextPeers');
+  await until(cluster, () => cluster.condition('Secured') === 'True', 240_000);
+  expect(JSON.stringify(cluster.pods())).not.toContain(variable.name);
+});
