@@ -42,7 +42,8 @@ export const errorKinds = {
   'length-required': { title: 'The length of the body is required', status: 411, ...caller },
   'not-a-number': { title: 'The value is no whole number', status: 409, ...caller },
   'out-of-bounds': { title: 'The number would leave its bounds', status: 409, ...caller },
-  'lease-over': { title: 'The lease is over', status: 409, ...caller },
+  // The original request was applied, but the lock or claim that it acquired has been lost since.
+  'lease-over': { title: 'The lock or claim is no longer held', status: 409, ...caller, applied: 'unknown' },
   'different-tags': { title: 'The keys have different tags', status: 409, ...caller },
   'history-gone': { title: 'The history does not reach back so far', status: 410, ...caller },
   'precondition-failed': { title: 'The precondition does not hold', status: 412, ...caller },

@@ -47,6 +47,9 @@ export const ruleTexts = {
   'more-time-is-heard': 'a key ends only if it is still due when its end is written',
   'ttl-clock-is-persisted':
     'a partition with pending TTLs records its clock, so a restart does not reset them',
+  'renewal-only-extends': 'a renewal extends an existing TTL or claim, and never makes a key expire',
+  'retry-returns-first-result':
+    'a retried put with a TTL returns its first result, unless it acquires a lock',
   'one-holder-for-a-job': 'a job that somebody holds is handed out to nobody else, whoever was primary then',
   'claims-are-versions':
     'a job has another version with each claim, so nobody finishes it who does not hold it',

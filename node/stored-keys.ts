@@ -22,6 +22,8 @@ const loadedBytesMax = 128 * 1024 * 1024;
 const noValue = new Uint8Array(0);
 /** Stands for any version where only a row's existence matters. */
 const someVersion: Version = { epoch: 0, seq: 0 };
+/** Operations that do not depend on the stored value of their key. */
+const ignoresValue: ReadonlySet<string> = new Set(['put', 'expire', 'keep', 'tie']);
 
 export class StoredKeys {
   private readonly queues: StoredQueues;
@@ -75,7 +77,7 @@ export class StoredKeys {
   /** Returns the total size of the values that a transaction can return, without loading them. */
   returnedBytes(partition: number, operation: WriteOperation): number {
     const transaction = transactionOf(operation);
-    if (transaction === null) return 0;
+    if (transaction === null || operation.headOnly === true) return 0;
     return returnedKeys(transaction).reduce((sum, key) => sum + this.valueBytes(partition, key), 0);
   }
 
@@ -102,14 +104,17 @@ export class StoredKeys {
     if (typeof jobs === 'string') return jobs;
     const needed = readKeys(transaction, jobs);
     const expiring = expiringKeys(transaction);
+    const [ownKey, cached] = [keyText(operation.key), this.cachedHead(partition, operation, transaction)];
     const rows = new Map<string, Row | null>();
     for (const key of [...keysOf(transaction), ...jobs]) {
       if (!isHidden(keyText(key)) && partitionOf(key, partitionCount) !== partition) return null;
-      const row = needed.has(keyText(key))
-        ? this.rowInTable(partition, { ...operation, key })
-        : this.existence(partition, key);
-      if (row === 'corrupt') return row;
       const text = keyText(key);
+      let row: Row | null | 'corrupt' | undefined = text === ownKey ? cached : undefined;
+      if (row === undefined)
+        row = needed.has(text)
+          ? this.rowInTable(partition, { ...operation, key })
+          : this.existence(partition, key);
+      if (row === 'corrupt') return row;
       rows.set(text, row !== null && expiring.has(text) ? { ...row, value: noValue } : row);
     }
     if (operation.mayHaveTies !== true) return rows;
@@ -118,6 +123,18 @@ export class StoredKeys {
     if (marks === 'corrupt') return marks;
     for (const [name, mark] of marks) rows.set(name, mark);
     return rows;
+  }
+
+  /** Returns the operation's row without its value, if the value is not needed and the version is cached. */
+  private cachedHead(
+    partition: number,
+    operation: WriteOperation,
+    { operations }: Transaction,
+  ): Row | null | undefined {
+    if (operation.headOnly !== true || !operations.every(({ type }) => ignoresValue.has(type)))
+      return undefined;
+    const version = this.machine.known(partition, operation, false)?.version;
+    return version === undefined || version === null ? version : { version, contentType: '', value: noValue };
   }
 
   /** Whether others are tied to these keys: by the texts of their marks. */

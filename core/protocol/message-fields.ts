@@ -16,7 +16,8 @@ export const shortText = ascii(255);
 export const detailText = ascii(512);
 export const version = struct({ epoch: position, seq: position });
 export const optionalVersion = optional(version);
-export const operationKind = word(['put', 'delete', 'transaction']);
+/** `headTransaction` is a transaction with `headOnly`. It requires the `tx` capability. */
+export const operationKind = word(['put', 'delete', 'transaction', 'headTransaction']);
 export const consistency = word(['linearizable', 'eventual']);
 export const precondition = struct({
   type: word(['none', 'ifMatch', 'ifNoneMatch']),

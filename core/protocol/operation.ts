@@ -1,5 +1,6 @@
 /** What a client can ask of one key, and every answer it can get. Transport-free: HTTP maps onto these. */
 
+import type { Ability } from './run-id.js';
 import type { Transaction } from './transaction.js';
 
 /** The position of the entry that wrote a value; the ETag `"epoch-seq"`. */
@@ -37,6 +38,14 @@ export interface WriteOperation {
   transaction?: Transaction;
   /** In its partition keys may be tied to others: asked where something ends. */
   mayHaveTies?: boolean;
+  /**
+   * Makes the reads of a transaction version-only: returned rows have no value or content type, so the log
+   * entry and the idempotency record do not grow with the value. It is not part of the request's fingerprint,
+   * and a primary without the `tx` capability returns the values anyway.
+   */
+  headOnly?: boolean;
+  /** A capability that the primary needs for this write. The write is never forwarded to one without it. */
+  capability?: Ability;
 }
 
 /** When a write passed its stations on the primary, in monotonic milliseconds there. */

@@ -19,8 +19,9 @@ import { holds } from '../rules.js';
  * `cfg`: a controller accepts reports of rejected configuration.
  * `rpo`: a worker accepts the `prune`, `checkedMark` and `longHold` requests.
  * `idem`: a worker reads scoped idempotency records (`idempotency.ts`).
+ * `tx`: a worker evaluates the transaction features added after 0.2.0, such as version-only reads.
  */
-export type Ability = 'orders' | 'format2' | 'ask' | 'backup' | 'acl' | 'cfg' | 'rpo' | 'idem';
+export type Ability = 'orders' | 'format2' | 'ask' | 'backup' | 'acl' | 'cfg' | 'rpo' | 'idem' | 'tx';
 
 /** Of this release. */
 export const ownAbilities: readonly Ability[] = [
@@ -32,6 +33,7 @@ export const ownAbilities: readonly Ability[] = [
   'cfg',
   'rpo',
   'idem',
+  'tx',
 ];
 
 const separator = '.';

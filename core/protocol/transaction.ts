@@ -32,6 +32,9 @@ const operation = struct({
    * milliseconds. Where it is a job, `release` makes it free again, if its claim was due at `by` and still is
    * (0: in any case), and `defer` after `by` milliseconds: it is nobody's until then.
    *
+   * `expire` on a key that the transaction has not written is a renewal. It fails unless the key has a TTL or
+   * a claim. `keep` fails if the key was absent.
+   *
    * `checkpointClock` ignores its key and changes no data. It adds a log entry, which records the log time.
    */
   type: word([
@@ -49,7 +52,10 @@ const operation = struct({
 });
 
 const requestCodec = struct({
-  /** Each key has to be in this version; without one, absent, or, with `exists`, in any. */
+  /**
+   * `exists` states whether the key must exist in `version`, or in any version if that is null. A version with
+   * `exists: false` requires the `tx` capability.
+   */
   conditions: list(struct({ key, version: optionalVersion, exists: boolean }), transactionItemsMax),
   operations: list(operation, transactionItemsMax),
   reads: list(key, transactionItemsMax),
@@ -63,7 +69,11 @@ export type TransactionRow = Decoded<typeof row>;
 const resultCodec = struct({
   /** `done`, or why nothing was applied. */
   outcome: word(['done', 'condition', 'notNumber', 'outOfBounds', 'tooLarge', 'noOwner']),
-  /** Of the increments; of `keep` and `left` the milliseconds that are left, or -1. In their order. */
+  /**
+   * In the order of the operations: the new value of each increment, and the remaining milliseconds (or -1)
+   * for `keep` and `left`. A renewal adds the remaining milliseconds of a claim; for a TTL, and only with
+   * `headOnly`, it adds -1 followed by the remaining milliseconds.
+   */
   numbers: list(time, transactionItemsMax),
   /** Those that were read; where a condition did not hold, those that it names. Without a version: absent. */
   rows: list(row, transactionItemsMax),

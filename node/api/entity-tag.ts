@@ -6,33 +6,19 @@
  */
 import { KvorumError } from '../../core/errors.js';
 import type { Precondition, Version } from '../../core/protocol/operation.js';
-
-/** `versions` null stands for `*`. */
-export interface TagCondition {
-  versions: Version[] | null;
-}
+import { parseVersion } from '../service/versions.js';
+import type { VersionList } from '../service/versions.js';
+import { unconditional } from '../service/write.js';
 
 /** The wire between workers carries no more. */
 const tagsMax = 256;
 const listItem = /\s*(?:(W\/)?"([\x21\x23-\x7e\x80-\xff]*)"\s*)?(?:,|$)/y;
 
-export function formatVersion(version: Version): string {
-  return `${version.epoch}-${version.seq}`;
-}
-
-/** `12-345`, without quotes; null if it is not a version. */
-export function parseVersion(text: string): Version | null {
-  const match = /^([1-9]\d{0,15})-([1-9]\d{0,15})$/.exec(text);
-  if (match === null) return null;
-  const version = { epoch: Number(match[1]), seq: Number(match[2]) };
-  return Number.isSafeInteger(version.epoch) && Number.isSafeInteger(version.seq) ? version : null;
-}
-
 /**
  * The value of If-Match or If-None-Match. If-Match compares strongly, so a weak tag matches nothing there;
  * If-None-Match compares weakly, so the mark makes no difference. Throws `malformed-header`.
  */
-export function parseTagCondition(name: 'If-Match' | 'If-None-Match', value: string): TagCondition {
+export function parseTagCondition(name: 'If-Match' | 'If-None-Match', value: string): VersionList {
   if (value.trim() === '*') return { versions: null };
   const versions: Version[] = [];
   let tags = 0;
@@ -55,15 +41,6 @@ export function parseTagCondition(name: 'If-Match' | 'If-None-Match', value: str
 function malformed(name: string, why: string): KvorumError {
   return new KvorumError('malformed-header', `${name}: ${why}`);
 }
-
-/** Whether a key in this version (null: absent) fits the condition's list. */
-export function isListed(condition: TagCondition, current: Version | null): boolean {
-  if (current === null) return false;
-  if (condition.versions === null) return true;
-  return condition.versions.some((version) => version.epoch === current.epoch && version.seq === current.seq);
-}
-
-const unconditional: Precondition = { type: 'none', versions: null };
 
 /** The condition of a write. Both fields at once say more than one precondition can, and is refused. */
 export function writePrecondition(ifMatch: string | null, ifNoneMatch: string | null): Precondition {

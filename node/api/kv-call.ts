@@ -10,8 +10,9 @@ import type { ReadOperation, Version, WriteOperation } from '../../core/protocol
 import { expiringKeyBytesMax } from '../../core/protocol/expiry.js';
 import type { Transaction, TransactionOperation } from '../../core/protocol/transaction.js';
 import { tagOf } from '../../core/ring/hash.js';
-import { parseTagCondition, parseVersion, writePrecondition } from './entity-tag.js';
-import type { TagCondition } from './entity-tag.js';
+import { parseTagCondition, writePrecondition } from './entity-tag.js';
+import { parseVersion } from '../service/versions.js';
+import type { VersionList } from '../service/versions.js';
 import type { RequestHead } from './http/request-head.js';
 import { checkedKey, keyOf, kvPrefix, parseQuery } from './key-path.js';
 import type { SplitTarget } from './key-path.js';
@@ -21,8 +22,8 @@ import { waitIn } from './watch/watch-call.js';
 export interface ReadCall {
   type: 'read';
   operation: ReadOperation;
-  ifMatch: TagCondition | null;
-  ifNoneMatch: TagCondition | null;
+  ifMatch: VersionList | null;
+  ifNoneMatch: VersionList | null;
   /** So long the client waits for a change; 0 if it does not. */
   waitMs: number;
 }

@@ -9,7 +9,7 @@ import type {
   Version,
   WriteOutcome,
 } from '../../core/protocol/operation.js';
-import { formatVersion, isListed } from './entity-tag.js';
+import { formatVersion, isListed } from '../service/versions.js';
 import type { ReadCall, WriteCall } from './kv-call.js';
 import { asciiJson, problemReply } from '../../platform/http/reply.js';
 import type { Reply } from '../../platform/http/reply.js';

@@ -1,6 +1,7 @@
 /** What a coordinator is made with, and what it counts. */
 import type { Limits } from '../../core/limits.js';
 import type { PeerMessage } from '../../core/protocol/peer-message.js';
+import type { Ability } from '../../core/protocol/run-id.js';
 import type { WorkerId } from '../../core/ring/ring-record.js';
 import type { Clock, LocalReplicas } from '../ports.js';
 
@@ -12,6 +13,8 @@ export interface CoordinatorOptions {
   /** May drop the message if the peer is not connected or its queue is full. */
   send: (peer: WorkerId, message: PeerMessage) => void;
   isConnected: (peer: WorkerId) => boolean;
+  /** Returns whether a connected peer has a capability. If omitted, no peer is assumed to have any. */
+  hasCapability?: (peer: WorkerId, capability: Ability) => boolean;
   /** Large values that clients read and that wait to be sent to a peer. */
   bulkBytesTo?: (peer: WorkerId) => number;
   /** Calls when it is time to send something large to a peer; never if the stream to it ends before. */

@@ -199,6 +199,14 @@ export class Coordinator {
     request.epochTried = record.epoch;
     if (route.type === 'none') return this.waiting.pause(request, route.reason, route.detail, 0);
     if (route.type === 'peer') {
+      const capability = request.kind === 'write' ? request.operation.capability : undefined;
+      if (capability !== undefined && this.options.hasCapability?.(route.peer, capability) !== true)
+        return this.waiting.pause(
+          request,
+          'unavailable',
+          `${route.peer} must be upgraded for this request`,
+          0,
+        );
       if (valueBytes(request) < largeBytesMin) this.forward(request, route.peer, record);
       else this.forwardWhenRoom(request, route.peer, record);
       return;

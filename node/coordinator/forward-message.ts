@@ -24,16 +24,18 @@ function wireText(text: string): string {
   return text.slice(0, detailLengthMax).replace(/[^ -~]/g, '?');
 }
 
+/** @param headOnly - Asks for version-only reads. The peer must have the `tx` capability. */
 export function forwardWrite(
   header: ForwardHeader,
   operation: WriteOperation,
+  headOnly = false,
 ): PeerMessageOf<'forwardWrite'> {
   return {
     type: 'forwardWrite',
     id: header.id,
     partition: header.partition,
     epoch: header.epoch,
-    kind: operation.type,
+    kind: headOnly ? 'headTransaction' : operation.type,
     key: operation.key,
     value: operation.value,
     contentType: operation.contentType,
@@ -45,6 +47,8 @@ export function forwardWrite(
 
 export function forwardedWrite(message: PeerMessageOf<'forwardWrite'>): WriteOperation {
   const { kind, key, value, contentType, precondition, idempotencyKey } = message;
+  if (kind === 'headTransaction')
+    return { type: 'transaction', key, value, contentType, precondition, idempotencyKey, headOnly: true };
   return { type: kind, key, value, contentType, precondition, idempotencyKey };
 }
 

@@ -66,11 +66,12 @@ export class ForwardedRequests {
   write(from: WorkerId, message: PeerMessageOf<'forwardWrite'>): void {
     if (this.isRepeated(from, message.id)) return;
     const { local, limits, send } = this.options;
-    const answerOf = message.kind === 'transaction' ? transactionReply : writeReply;
+    const operation = forwardedWrite(message);
+    const answerOf = operation.type === 'transaction' ? transactionReply : writeReply;
     const reply = (outcome: WriteOutcome) =>
       send(from, answerOf(message.id, outcome, local.ring()?.version ?? 0));
     const size = message.value.length;
-    const besides = message.kind === 'transaction' ? besideValueBytesMax : 0;
+    const besides = operation.type === 'transaction' ? besideValueBytesMax : 0;
     const refusal =
       size > limits.valueBytesMax + besides
         ? refused('unavailable', 'the value is too large')
@@ -81,7 +82,6 @@ export class ForwardedRequests {
     }
     this.inWork += 1;
     this.bytesInWork += size;
-    const operation = forwardedWrite(message);
     const traced = this.traces.get(from);
     if (traced?.id === message.id) operation.trace = traced.traceparent;
     const done = (outcome: WriteOutcome) => {

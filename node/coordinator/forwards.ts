@@ -40,7 +40,8 @@ export class Forwards {
     if (request.kind === 'read') return send(peer, forwardRead(header, request.operation));
     const { trace } = request.operation;
     if (traces === true && trace !== undefined) send(peer, { type: 'trace', id, traceparent: trace });
-    send(peer, forwardWrite(header, request.operation));
+    const headOnly = request.operation.headOnly === true && this.options.hasCapability?.(peer, 'tx') === true;
+    send(peer, forwardWrite(header, request.operation, headOnly));
   }
 
   /** The request that a reply belongs to; null if it was given up, or if another peer was asked. */

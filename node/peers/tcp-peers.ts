@@ -95,6 +95,11 @@ export class TcpPeers implements Peers {
     return this.streams.get(peer)?.pid ?? null;
   }
 
+  /** Returns the run ID of a peer, or '' if it is not connected. */
+  runIdOf(peer: WorkerId): string {
+    return this.streams.get(peer)?.run.runId ?? '';
+  }
+
   /** Why a worker that opened a stream cannot have it; null if it can. */
   judge(hello: Hello): Refusal | null {
     if (this.opensTo(hello.id)) return 'wrongDirection';

@@ -1,13 +1,15 @@
 /** How a gateway reaches the other workers: over the streams to them. */
+import { isAble } from '../../core/protocol/run-id.js';
 import type { GatewayOptions } from '../coordinator/gateway.js';
 import type { TcpPeers } from './tcp-peers.js';
 
-type Ways = 'send' | 'isConnected' | 'bulkBytesTo' | 'whenRoom';
+type Ways = 'send' | 'isConnected' | 'hasCapability' | 'bulkBytesTo' | 'whenRoom';
 
 export function waysTo(peers: TcpPeers): Required<Pick<GatewayOptions, Ways>> {
   return {
     send: (peer, message) => peers.send(peer, message),
     isConnected: (peer) => peers.pidOf(peer) !== null,
+    hasCapability: (peer, capability) => isAble(peers.runIdOf(peer), capability),
     bulkBytesTo: (peer) => peers.loadOf(peer)?.bulkBytes ?? 0,
     whenRoom: (peer, run) => peers.whenRoom(peer, run),
   };

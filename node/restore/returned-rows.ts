@@ -11,7 +11,7 @@ import { holds } from '../../core/rules.js';
 import type { ReturnedRow } from '../../platform/restore/key-reader.js';
 import type { RestoredPartition } from '../backup/restored-partition.js';
 import type { StoredRow } from '../storage/table/table-row.js';
-import { valueFields } from '../api/row-form.js';
+import { valueFields } from '../service/row-form.js';
 
 export interface WantedKeys {
   prefix: Uint8Array;

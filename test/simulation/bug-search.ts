@@ -25,6 +25,8 @@ const shownElsewhere: Partial<Record<RuleName, string>> = {
   'positions-name-epochs': 'unit/replication/change-reads',
   // Simulated runs have too few watchers for a fan-out to span event loop iterations.
   'cursor-after-delivery': 'unit/watch/watch-delivery',
+  'renewal-only-extends': 'integration/api/ttl',
+  'retry-returns-first-result': 'integration/api/ttl',
   'put-aside-until-whole': 'unit/control/plan-store-requests',
   // It makes the time shorter in which a lease is wrong, and never ends it.
   'peer-clocks-heard': 'unit/replication/clock-comparison',

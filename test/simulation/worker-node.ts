@@ -8,6 +8,7 @@ import { controlRequestFrameCodec, workerReportFrameCodec } from '../../core/pro
 import type { WorkerReport } from '../../core/protocol/control-message.js';
 import type { PeerRun, RecoveredStore } from '../../core/protocol/log-command.js';
 import { peerFrameCodec } from '../../core/protocol/peer-codec.js';
+import { isAble } from '../../core/protocol/run-id.js';
 import type { PeerMessage } from '../../core/protocol/peer-message.js';
 import { isServing } from '../../core/replication/primary/read-lease.js';
 import { Gateway } from '../../node/coordinator/gateway.js';
@@ -180,6 +181,7 @@ export class WorkerRun implements Endpoint {
       local: this.worker,
       send: (peer, message) => queue(this.peerOutbox, peer, message),
       isConnected: (peer) => this.worker.connectedPeers().includes(peer),
+      hasCapability: (peer, capability) => isAble(this.worker.rememberedRun(peer)?.runId ?? '', capability),
       defer: (run) => this.process.defer(run),
       checksum,
     });

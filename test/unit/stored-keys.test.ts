@@ -2,7 +2,7 @@
 import { expect, it } from '@jest/globals';
 import { defaultLimits } from '../../core/limits.js';
 import type { TransactionOperation } from '../../core/protocol/transaction.js';
-import { operationOf } from '../../node/api/transactions/transaction-endpoint.js';
+import { transactionOperation } from '../../node/service/store-operations.js';
 import { StoredKeys } from '../../node/stored-keys.js';
 
 const row = { version: { epoch: 1, seq: 7 }, contentType: '', value: new Uint8Array(100) };
@@ -17,7 +17,10 @@ it.each<[TransactionOperation['type'], number]>([
 ])('keeps the version for %s, and %d bytes of the value', (type, bytes) => {
   const stored = new StoredKeys({ get: () => row } as never, { context: {} } as never, () => undefined);
   const operations = [{ ...plain, type, key: Uint8Array.of(97) }];
-  const rows = stored.rowsOf(0, operationOf({ conditions: [], operations, reads: [] }, '', defaultLimits));
+  const rows = stored.rowsOf(
+    0,
+    transactionOperation({ conditions: [], operations, reads: [] }, '', defaultLimits),
+  );
   const found = rows instanceof Map ? rows.get('a') : null;
   expect([found?.version, found?.value.length]).toEqual([row.version, bytes]);
 });

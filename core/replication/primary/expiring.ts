@@ -70,6 +70,11 @@ export function msLeft(current: Row | null, hidden: Row | null, { logTime }: Mom
   return Math.max(0, Math.floor(deadline.at - logTime));
 }
 
+/** Returns the milliseconds until the expiry time that the changes of {@link expireAfter} set. */
+export function msLeftAfter([deadline]: readonly Change[], { logTime }: Moment): number {
+  return parseDeadline(deadline?.value ?? noValue).at - Math.ceil(logTime);
+}
+
 /**
  * What is due ends: the key, unless it was written since without a deadline, and what is hidden beside it.
  * Nothing if it was given more time.

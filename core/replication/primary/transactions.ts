@@ -3,7 +3,7 @@
  * included, so that nobody has to try again because of them, and makes one entry of all changes. So they are
  * committed together, or not at all.
  */
-import { changeOf, packChanges } from '../../protocol/entry-changes.js';
+import { changeOf, packChanges, resultBytesMax } from '../../protocol/entry-changes.js';
 import type { EntryChange } from '../../protocol/entry-changes.js';
 import { keyText } from '../../protocol/entry.js';
 import { clockKey, deadlineKey, parseDeadline } from '../../protocol/expiry.js';
@@ -22,7 +22,15 @@ import { holds } from '../../rules.js';
 import type { Leader } from '../state/leader.js';
 import { newestUnapplied } from '../state/leader.js';
 import type { Replica } from '../state/replica.js';
-import { endIfDue, expireAfter, isSameVersion, keepDeadline, msLeft, remove } from './expiring.js';
+import {
+  endIfDue,
+  expireAfter,
+  isSameVersion,
+  keepDeadline,
+  msLeft,
+  msLeftAfter,
+  remove,
+} from './expiring.js';
 import type { Moment } from './expiring.js';
 import { append, claim, isTooMuch, release, renewClaim } from './jobs.js';
 import type { JobChanges } from './jobs.js';
@@ -46,16 +54,23 @@ export interface Evaluated {
 }
 
 const noValue = new Uint8Array(0);
-const wholeNumber = /^-?\d{1,16}$/;
+/** Allows the trailing newline of a counter that was written with `echo` or an editor. */
+const wholeNumber = /^-?\d{1,16}(?:\r?\n)?$/;
 
+/**
+ * Evaluates a transaction against the latest state of its partition.
+ *
+ * @param headOnly - Omits the values of the returned rows (see `WriteOperation.headOnly`).
+ */
 export function evaluate(
   replica: Replica,
   leader: Leader,
   transaction: Transaction,
   stored: StoredRows,
   moment: Moment,
+  headOnly = false,
 ): Evaluated {
-  const state = new CurrentState(replica, leader, stored, transaction.operations);
+  const state = new CurrentState(replica, leader, stored, transaction.operations, headOnly);
   const refused = (outcome: TransactionResult['outcome'], keys: readonly Uint8Array[]) => {
     const rows = state.rowsOf(keys) ?? [];
     return { changes: [], result: encodeResult({ outcome, numbers: [], rows }), needSeq: state.newestSeq };
@@ -63,7 +78,7 @@ export function evaluate(
   const { conditions, operations, reads } = transaction;
   const isMet = ({ key, version, exists }: Transaction['conditions'][number]) => {
     const current = state.of(key)?.version ?? null;
-    return version === null ? exists === (current !== null) : isSameVersion(current, version);
+    return exists === (version === null ? current !== null : isSameVersion(current, version));
   };
   const conditionKeys = conditions.map(({ key }) => key);
   if (!conditions.every(isMet)) return refused('condition', conditionKeys);
@@ -71,36 +86,43 @@ export function evaluate(
   const numbers: number[] = [];
   const jobs: TransactionRow[] = [];
   for (const operation of operations) {
-    const done = perform(operation, state, changes, moment);
+    const done = perform(operation, state, moment);
     // A dependent key can be written without permission to read it, so its row is not returned.
     if (typeof done === 'string') return refused(done, done === 'noOwner' ? [] : [operation.key]);
     // What is left out is still due, and ends with another entry.
     if (operation.type === 'release' && isTooMuch(changes, done.changes)) continue;
     if (done.number !== undefined) numbers.push(done.number);
+    if (done.numbers !== undefined) numbers.push(...done.numbers);
     if (done.row !== undefined) jobs.push(done.row);
     changes.push(...done.changes);
+    state.record(done.changes);
   }
   const { owners } = state;
   if (owners.length > 0) return { changes: [], result: noValue, needSeq: state.newestSeq, owners };
   const rows = state.rowsOf(reads);
   if (rows === null) return refused('tooLarge', []);
-  const resultWith = (made: TransactionRow[]) =>
-    encodeResult({ outcome: 'done', numbers, rows: [...made, ...rows] });
-  const evaluated = { changes, result: resultWith(jobs), needSeq: state.newestSeq };
-  if (jobs.length === 0) return evaluated;
-  // The value lies under the job's key.
-  return { ...evaluated, kept: resultWith(jobs.map((job) => ({ ...job, value: noValue }))) };
+  const resultWith = (returned: TransactionRow[]) =>
+    encodeResult({ outcome: 'done', numbers, rows: returned });
+  const result = resultWith([...jobs, ...rows]);
+  const evaluated = { changes, result, needSeq: state.newestSeq };
+  if (jobs.length === 0 && result.length <= resultBytesMax) return evaluated;
+  // The value of a job is stored under its key. If the result is still too large to be stored for retries,
+  // the reads are dropped first, then the job keys. The numbers always fit.
+  const jobKeys = jobs.map((job) => ({ ...job, value: noValue }));
+  let kept = resultWith([...jobKeys, ...rows]);
+  if (kept.length > resultBytesMax) kept = resultWith(jobKeys);
+  if (kept.length > resultBytesMax) kept = resultWith([]);
+  return { ...evaluated, kept };
 }
 
 interface Performed extends JobChanges {
   number?: number;
+  numbers?: number[];
 }
 
-/** `before`: what the operations before it change. */
 function perform(
   operation: TransactionOperation,
   state: CurrentState,
-  before: readonly Change[],
   moment: Moment,
 ): Performed | Exclude<TransactionResult['outcome'], 'done'> {
   const { key, type, by, contentType, value } = operation;
@@ -120,11 +142,14 @@ function perform(
       return { changes: [change, ...keepDeadline(key, current, state.of(deadlineKey(key)), moment)], number };
     }
     case 'limit':
-      return { changes: limit(operation, state, before, moment) };
+      return { changes: limit(operation, state, moment) };
     case 'expire':
-      return setTtl(operation, state, before, moment);
+      return state.pending(key) === undefined
+        ? renew(operation, state, moment)
+        : setTtl(operation, state, moment);
     case 'keep':
     case 'left': {
+      if (type === 'keep' && current === null) return 'condition';
       const hidden = state.of(deadlineKey(key));
       const changes = type === 'keep' ? keepDeadline(key, current, hidden, moment) : [];
       return { changes, number: msLeft(current, hidden, moment) };
@@ -134,10 +159,8 @@ function perform(
       if (changes.some((change) => change.key === key)) state.holdIfTied(key, current, by);
       return { changes };
     }
-    case 'tie': {
-      const changes = tie(key, value, (name) => state.of(name), moment);
-      return changes === null ? 'noOwner' : { changes };
-    }
+    case 'tie':
+      return attachToOwner(operation, state, moment);
     case 'endTied':
       return { changes: endTied(key, value, current, state.of(deadlineKey(key))) };
     case 'close': {
@@ -160,39 +183,53 @@ function perform(
   }
 }
 
-/** Sets the TTL of a key, or extends the claim if the key is a claimed job. */
-function setTtl(
+/** Sets the TTL of a key that an earlier operation of the transaction has written. */
+function setTtl({ key, by }: TransactionOperation, state: CurrentState, moment: Moment): Performed {
+  const current = state.of(key);
+  const hidden = state.of(deadlineKey(key));
+  if (isClosed(current, hidden)) state.holdIfTied(key, current, parseDeadline(hidden?.value ?? noValue).at);
+  return { changes: expireAfter(key, by, moment.version, hidden, moment) };
+}
+
+/** Extends the claim of a job, or else the TTL of a key. Fails if the key has neither. */
+function renew(
   { key, by }: TransactionOperation,
   state: CurrentState,
-  before: readonly Change[],
   moment: Moment,
 ): Performed | 'condition' {
   const current = state.of(key);
-  const isWritten = writtenBefore(key, before) !== undefined;
-  const heldMs = Math.min(by, claimSecondsMax * 1_000);
-  const claimed = isWritten ? null : renewClaim(key, heldMs, current, state, moment);
-  if (claimed !== null) return { changes: claimed, number: heldMs };
-  const version = isWritten ? moment.version : current?.version;
+  if (current === null) return 'condition';
+  const claimed = renewClaim(key, Math.min(by, claimSecondsMax * 1_000), current, state, moment);
+  if (claimed !== null) return { changes: claimed, number: msLeftAfter(claimed, moment) };
   const hidden = state.of(deadlineKey(key));
-  const isEnding = isClosed(current, hidden);
-  if (version === undefined || (isEnding && !isWritten)) return 'condition';
-  if (isEnding) state.holdIfTied(key, current, parseDeadline(hidden?.value ?? noValue).at);
-  return { changes: expireAfter(key, by, version, hidden, moment) };
+  if (isClosed(current, hidden)) return 'condition';
+  if (msLeft(current, hidden, moment) < 0 && holds('renewal-only-extends')) return 'condition';
+  const changes = expireAfter(key, by, current.version, hidden, moment);
+  // A 0.2.0 worker, which never sets `headOnly`, would report any number as the duration of a claim.
+  return state.headOnly ? { changes, numbers: [-1, msLeftAfter(changes, moment)] } : { changes };
 }
 
-/** Only what is made now gets a time: a number that others count on keeps the one that it has. */
-function limit(
-  { key, by }: TransactionOperation,
-  state: CurrentState,
-  before: readonly Change[],
-  moment: Moment,
-): Change[] {
-  if (writtenBefore(key, before)?.created !== true) return [];
+/** Sets the TTL of a counter that the transaction creates. An existing counter keeps its expiry. */
+function limit({ key, by }: TransactionOperation, state: CurrentState, moment: Moment): Change[] {
+  if (state.pending(key)?.created !== true) return [];
   return expireAfter(key, by, moment.version, state.of(deadlineKey(key)), moment);
 }
 
-function writtenBefore(key: Uint8Array, before: readonly Change[]): Change | undefined {
-  return before.find((change) => change.kind === 'put' && keyText(change.key) === keyText(key));
+/** Makes a key depend on an owner, which an earlier operation of the transaction may have written. */
+function attachToOwner(
+  { key, value: owner }: TransactionOperation,
+  state: CurrentState,
+  moment: Moment,
+): Performed | 'noOwner' {
+  const latest = (name: Uint8Array): Row | null => {
+    const change = state.pending(name);
+    if (change === undefined) return state.of(name);
+    return change.kind === 'delete' ? null : { ...change, version: moment.version };
+  };
+  const changes = tie(key, owner, latest, moment);
+  if (changes === null) return 'noOwner';
+  // Dependents of one owner share its marker, and an entry changes each key at most once.
+  return { changes: changes.filter((change) => state.pending(change.key) === undefined) };
 }
 
 export function packed({
@@ -237,13 +274,25 @@ class CurrentState {
   /** Keys that were to end, and others are tied to them. */
   readonly owners: Owner[] = [];
   private names: ReadonlySet<string> | undefined;
+  private readonly changes = new Map<string, Change>();
 
   constructor(
     private readonly replica: Replica,
     private readonly leader: Leader,
     private readonly stored: StoredRows,
     private readonly operations: readonly TransactionOperation[] = [],
+    readonly headOnly = false,
   ) {}
+
+  /** Records the changes of an operation, so that later operations of the transaction can find them. */
+  record(changes: readonly Change[]): void {
+    for (const change of changes) this.changes.set(keyText(change.key), change);
+  }
+
+  /** Returns the change that an earlier operation of the transaction made to a key. */
+  pending(key: Uint8Array): Change | undefined {
+    return this.changes.get(keyText(key));
+  }
 
   /** Returns whether an operation of the transaction names a key. */
   isNamed(text: string): boolean {
@@ -298,6 +347,7 @@ class CurrentState {
   private rowOf(key: Uint8Array): TransactionRow {
     const row = this.of(key);
     const version: Version | null = row?.version ?? null;
-    return { key, version, contentType: row?.contentType ?? '', value: row?.value ?? noValue };
+    if (row === null || this.headOnly) return { key, version, contentType: '', value: noValue };
+    return { key, version, contentType: row.contentType, value: row.value };
   }
 }

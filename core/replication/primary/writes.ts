@@ -97,7 +97,14 @@ export class Writes {
       logTime: nextLogTime(this.context, replica),
       version: { epoch: leader.epoch, seq: replica.log.lastSeq + 1 },
     };
-    const evaluated = evaluate(replica, leader, transaction, stored.rows ?? new Map(), moment);
+    const evaluated = evaluate(
+      replica,
+      leader,
+      transaction,
+      stored.rows ?? new Map(),
+      moment,
+      operation.headOnly,
+    );
     const { changes, result, needSeq, owners } = evaluated;
     if (owners !== undefined) return this.context.answer(() => done(heldBy(owners)));
     if (changes.length === 0)

@@ -105,7 +105,7 @@ function ofPlainRead({ key }: Known<ReadOperation, PlainReadFields>): readonly N
 
 type WriteFields =
   | ('type' | 'key' | 'value' | 'contentType' | 'precondition' | 'idempotencyKey')
-  | ('trace' | 'keyText' | 'transaction' | 'mayHaveTies');
+  | ('trace' | 'keyText' | 'transaction' | 'mayHaveTies' | 'headOnly' | 'capability');
 
 function ofWrite(operation: Known<WriteOperation, WriteFields>): readonly Need[] {
   const { type, key, precondition, value, transaction } = operation;

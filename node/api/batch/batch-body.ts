@@ -7,8 +7,8 @@ import { KvorumError } from '../../../core/errors.js';
 import { keyBytesMost } from '../../../core/limits.js';
 import type { Limits } from '../../../core/limits.js';
 import type { Operation, Precondition } from '../../../core/protocol/operation.js';
-import { parseVersion } from '../entity-tag.js';
-import { keyIn, malformedBody, typeIn, valueIn } from '../row-form.js';
+import { parseVersion } from '../../service/versions.js';
+import { keyIn, malformedBody, typeIn, valueIn } from '../../service/row-form.js';
 import { renewalOf } from './renewal.js';
 
 export const operationsMax = 1_000;

@@ -12,13 +12,13 @@ import type { BatchAnswers } from '../../coordinator/batch.js';
 import type { Store } from '../../ports.js';
 import type { ApiMetrics } from '../api-metrics.js';
 import type { Endpoint } from '../endpoint.js';
-import { formatVersion } from '../entity-tag.js';
+import { formatVersion } from '../../service/versions.js';
 import type { RequestHead } from '../http/request-head.js';
 import { parseQuery } from '../key-path.js';
 import type { SplitTarget } from '../key-path.js';
 import { errorCodeOf } from '../kv-reply.js';
-import { valueFields } from '../row-form.js';
-import type { ValueFields } from '../row-form.js';
+import { valueFields } from '../../service/row-form.js';
+import type { ValueFields } from '../../service/row-form.js';
 import { checkBatchKey, parseBatch } from './batch-body.js';
 import { renewedVersion } from './renewal.js';
 

@@ -5,8 +5,8 @@ import type { Version, WriteOperation, WriteOutcome } from '../../../core/protoc
 import { decodeResult } from '../../../core/protocol/transaction.js';
 import type { TransactionOperation } from '../../../core/protocol/transaction.js';
 import { ttlSecondsMax } from '../kv-call.js';
-import { malformedBody } from '../row-form.js';
-import { operationOf } from '../transactions/transaction-endpoint.js';
+import { malformedBody } from '../../service/row-form.js';
+import { transactionOperation } from '../../service/store-operations.js';
 
 export interface Renewal {
   key: Uint8Array;
@@ -27,7 +27,7 @@ export function renewalOf(renewal: Renewal, where: string, limits: Limits): Writ
   const plain = { contentType: '', value: new Uint8Array(0), min: null, max: null };
   const expire: TransactionOperation = { ...plain, type: 'expire', key, by: ttlMs };
   const conditions = [{ key, version, exists: true }];
-  return operationOf({ conditions, operations: [expire], reads: [key] }, idempotencyKey, limits);
+  return transactionOperation({ conditions, operations: [expire], reads: [key] }, idempotencyKey, limits);
 }
 
 /** The version that the key has, which a renewal does not change; null if there is no such key. */

@@ -5,13 +5,13 @@ import { keyBytesMost } from '../../../core/limits.js';
 import type { HistoryQuery, HistoryResult, PastChange } from '../../../core/protocol/history.js';
 import type { Reply } from '../../../platform/http/reply.js';
 import type { Endpoint } from '../endpoint.js';
-import { formatVersion } from '../entity-tag.js';
+import { formatVersion } from '../../service/versions.js';
 import type { RequestHead } from '../http/request-head.js';
 import { keyOf, parseQuery } from '../key-path.js';
 import type { SplitTarget } from '../key-path.js';
 import type { RangeServices } from '../keys/list-endpoint.js';
 import { failureReply, jsonReply } from '../keys/range-reply.js';
-import { valueFields } from '../row-form.js';
+import { valueFields } from '../../service/row-form.js';
 
 const limitUsual = 100;
 const limitMax = 1_000;

@@ -4,7 +4,7 @@ import type { Version } from '../../../core/protocol/operation.js';
 import { problemReply } from '../../../platform/http/reply.js';
 import type { Reply } from '../../../platform/http/reply.js';
 import type { Store } from '../../ports.js';
-import { formatVersion } from '../entity-tag.js';
+import { formatVersion } from '../../service/versions.js';
 import { failureReply } from '../keys/range-reply.js';
 import type { PastReadCall, ReadCall } from '../kv-call.js';
 import { readReply } from '../kv-reply.js';

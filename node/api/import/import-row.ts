@@ -10,8 +10,8 @@ import type { Operation, Precondition, Version, WriteOperation } from '../../../
 import type { TransactionOperation } from '../../../core/protocol/transaction.js';
 import { tagOf } from '../../../core/ring/hash.js';
 import { ttlSecondsMax } from '../kv-call.js';
-import { keyIn, malformedBody, typeIn, valueIn } from '../row-form.js';
-import { operationOf } from '../transactions/transaction-endpoint.js';
+import { keyIn, malformedBody, typeIn, valueIn } from '../../service/row-form.js';
+import { transactionOperation } from '../../service/store-operations.js';
 
 export interface ImportRow {
   key: Uint8Array;
@@ -97,7 +97,7 @@ export function writeOf(
       : { ...plain, type: 'tie', key, value: owner };
   const conditions = condition === 'none' ? [] : [{ key, version, exists: version !== null }];
   const put: TransactionOperation = { ...plain, type: 'put', key, contentType, value };
-  return operationOf({ conditions, operations: [put, end], reads: [] }, idempotencyKey, limits);
+  return transactionOperation({ conditions, operations: [put, end], reads: [] }, idempotencyKey, limits);
 }
 
 /** What a client has to be allowed for a row. */

@@ -4,9 +4,9 @@ import type { RangeResult } from '../../../core/protocol/range-query.js';
 import type { RangeRow } from '../../../core/protocol/range-read.js';
 import { problemReply } from '../../../platform/http/reply.js';
 import type { Reply } from '../../../platform/http/reply.js';
-import { formatVersion } from '../entity-tag.js';
+import { formatVersion } from '../../service/versions.js';
 import { errorCodeOf } from '../kv-reply.js';
-import { timeLeft, valueFields } from '../row-form.js';
+import { timeLeft, valueFields } from '../../service/row-form.js';
 import { nameInVersion } from './deadlines.js';
 
 export type RangeFailure = Exclude<RangeResult, { type: 'found' }>;

@@ -6,12 +6,12 @@ import type { Transaction, TransactionRow } from '../../../core/protocol/transac
 import { problemReply } from '../../../platform/http/reply.js';
 import type { Reply } from '../../../platform/http/reply.js';
 import type { Client, Endpoint } from '../endpoint.js';
-import { formatVersion } from '../entity-tag.js';
+import { formatVersion } from '../../service/versions.js';
 import type { RequestHead } from '../http/request-head.js';
 import type { SplitTarget } from '../key-path.js';
 import type { RangeServices } from '../keys/list-endpoint.js';
-import { operationOf } from '../transactions/transaction-endpoint.js';
-import { failureReply, json, replayedField, resultOf, rowJson } from '../transactions/transaction-reply.js';
+import { resultOf, transactionOperation } from '../../service/store-operations.js';
+import { failureReply, json, replayedField, rowJson } from '../transactions/transaction-reply.js';
 import { parseClaim } from './claim-call.js';
 import type { ClaimCall } from './claim-call.js';
 import { ClaimLines } from './claim-lines.js';
@@ -112,7 +112,7 @@ export class ClaimEndpoint implements Endpoint<ClaimCall> {
   ): void {
     const { store, limits, metrics } = this.services;
     const transaction = { conditions: [], operations: [], reads: [], ...parts };
-    store.write(operationOf(transaction, idempotencyKey, limits), (outcome) => {
+    store.write(transactionOperation(transaction, idempotencyKey, limits), (outcome) => {
       metrics.outcome('write', outcome);
       done(outcome);
     });

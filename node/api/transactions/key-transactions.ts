@@ -8,7 +8,7 @@ import type { Reply } from '../../../platform/http/reply.js';
 import type { Store } from '../../ports.js';
 import type { ApiMetrics } from '../api-metrics.js';
 import type { AppendCall, IncrementCall, LeaseCall, ReleaseCall, TimedReadCall } from '../kv-call.js';
-import { operationOf } from './transaction-endpoint.js';
+import { transactionOperation } from '../../service/store-operations.js';
 import {
   appendReply,
   incrementReply,
@@ -108,7 +108,7 @@ export class KeyTransactions {
     const { store, limits, metrics } = this.services;
     try {
       const transaction = { conditions: [], operations: [], reads: [], ...parts };
-      store.write(operationOf(transaction, idempotencyKey, limits), (outcome) => {
+      store.write(transactionOperation(transaction, idempotencyKey, limits), (outcome) => {
         metrics.outcome('write', outcome);
         done(outcome);
       });

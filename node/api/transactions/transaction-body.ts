@@ -8,8 +8,8 @@ import { transactionItemsMax } from '../../../core/protocol/transaction.js';
 import type { Transaction, TransactionOperation } from '../../../core/protocol/transaction.js';
 import { queueBytesMax } from '../../../core/protocol/queue.js';
 import { hasTag, tagOf } from '../../../core/ring/hash.js';
-import { parseVersion } from '../entity-tag.js';
-import { keyIn, malformedBody, typeIn, valueIn } from '../row-form.js';
+import { parseVersion } from '../../service/versions.js';
+import { keyIn, malformedBody, typeIn, valueIn } from '../../service/row-form.js';
 
 type Fields = Readonly<Record<string, unknown>>;
 

@@ -2,15 +2,11 @@
 import { KvorumError } from '../../../core/errors.js';
 import type { Limits } from '../../../core/limits.js';
 import type { Transaction } from '../../../core/protocol/transaction.js';
-import {
-  besideValueBytesMax,
-  encodeTransaction,
-  transactionFormat,
-} from '../../../core/protocol/transaction.js';
-import type { WriteOperation } from '../../../core/protocol/operation.js';
+import { transactionFormat } from '../../../core/protocol/transaction.js';
 import { requireDataFormat } from '../../../core/ring/data-format.js';
 import { errorReply } from '../../../platform/http/reply.js';
 import type { Reply } from '../../../platform/http/reply.js';
+import { transactionOperation } from '../../service/store-operations.js';
 import type { Endpoint } from '../endpoint.js';
 import type { RequestHead } from '../http/request-head.js';
 import type { RangeServices } from '../keys/list-endpoint.js';
@@ -65,7 +61,7 @@ export class TransactionEndpoint implements Endpoint<TransactionCall> {
       respond(reply);
     };
     try {
-      const operation = operationOf(transaction, idempotencyKey, limits);
+      const operation = transactionOperation(transaction, idempotencyKey, limits);
       requireDataFormat(store.ring(), transactionFormat);
       store.write(operation, (outcome) => {
         metrics.outcome('write', outcome);
@@ -76,19 +72,4 @@ export class TransactionEndpoint implements Endpoint<TransactionCall> {
       answer(errorReply(error));
     }
   }
-}
-
-/** A transaction as the store is asked for it: by its first key, which tells where all of them lie. */
-export function operationOf(
-  transaction: Transaction,
-  idempotencyKey: string,
-  limits: Limits,
-): WriteOperation {
-  const { conditions, operations, reads } = transaction;
-  const key = operations[0]?.key ?? conditions[0]?.key ?? reads[0] ?? new Uint8Array(0);
-  const value = encodeTransaction(transaction);
-  if (value.length > limits.valueBytesMax + besideValueBytesMax)
-    throw new KvorumError('body-too-large', 'Nothing was applied: the transaction is too large.');
-  const precondition = { type: 'none', versions: null } as const;
-  return { type: 'transaction', key, value, contentType: '', precondition, idempotencyKey };
 }

@@ -2,14 +2,14 @@
 import { Buffer } from 'node:buffer';
 import type { ErrorCode } from '../../../core/errors.js';
 import type { ReadOutcome, WriteOutcome } from '../../../core/protocol/operation.js';
-import { decodeResult } from '../../../core/protocol/transaction.js';
 import type { Transaction, TransactionResult, TransactionRow } from '../../../core/protocol/transaction.js';
 import { problem, problemReply } from '../../../platform/http/reply.js';
 import type { Reply } from '../../../platform/http/reply.js';
-import { formatVersion } from '../entity-tag.js';
+import { formatVersion } from '../../service/versions.js';
+import { resultOf } from '../../service/store-operations.js';
 import type { LeaseCall, ReadCall, ReleaseCall } from '../kv-call.js';
 import { errorCodeOf, readReply } from '../kv-reply.js';
-import { timeLeft, valueFields } from '../row-form.js';
+import { timeLeft, valueFields } from '../../service/row-form.js';
 
 const refusals: Record<Exclude<TransactionResult['outcome'], 'done'>, [ErrorCode, string]> = {
   condition: ['precondition-failed', 'a key is not as `if` says'],
@@ -41,12 +41,6 @@ export function rowJson({ key, version, contentType, value }: TransactionRow): o
 export function json(status: number, body: object, headers: readonly string[] = []): Reply {
   const all = ['Content-Type', 'application/json', ...headers];
   return { status, headers: all, body: Buffer.from(`${JSON.stringify(body)}\n`) };
-}
-
-/** Null if nothing is known of it but that it was applied. */
-export function resultOf(outcome: WriteOutcome): TransactionResult | null {
-  const packed = outcome.type === 'applied' || outcome.type === 'unchanged' ? outcome.result : undefined;
-  return packed === undefined || packed.length === 0 ? null : decodeResult(packed);
 }
 
 /** Returns the error response for a failed transaction, or null if it succeeded. */

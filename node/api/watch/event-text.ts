@@ -1,8 +1,8 @@
 /** What those who watch read: server-sent events, or rows of a long poll. */
 import { Buffer } from 'node:buffer';
 import type { Change } from '../../watch/change.js';
-import { formatVersion } from '../entity-tag.js';
-import { valueFields } from '../row-form.js';
+import { formatVersion } from '../../service/versions.js';
+import { valueFields } from '../../service/row-form.js';
 
 export function changeRow(change: Change, hasValue: boolean): object {
   const { key, kind, version, contentType, value } = change;

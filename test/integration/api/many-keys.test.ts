@@ -75,8 +75,8 @@ describe('a batch', () => {
   });
 
   it('gives keys more time, which leaves their versions as they are', async () => {
-    const { all: written } = await results([put('held')]);
-    const version = written[0]?.version;
+    const written = await api.put('held?ttl=30', 'v');
+    const { version } = (await written.json()) as { version: string };
     const renewal = { op: 'renew', key: 'held', ttl: 60, ifMatch: '*' };
     const { statuses, all } = await results([
       renewal,

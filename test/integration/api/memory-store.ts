@@ -191,17 +191,19 @@ export class MemoryStore implements Store {
   }
 
   /** By the code that a primary evaluates it with, of which nothing is in flight. */
-  private transacted({ value }: WriteOperation, request: string): WriteOutcome {
+  private transacted({ value, headOnly }: WriteOperation, request: string): WriteOutcome {
     const transaction = decodeTransaction(value);
     const queues = new Queues();
     for (const { type, key } of transaction.operations)
       if (type === 'claim') queues.of(name(key)).found(this.freeJobs(name(key)), null);
     const leader = { unapplied: new Map(), queues } as unknown as Leader;
     const replica = { log: { lastSeq: this.seq } } as unknown as Replica;
-    const { changes, result } = evaluate(replica, leader, transaction, this.rows, {
-      logTime: Date.now(),
-      version: { epoch: 3, seq: this.seq + 1 },
-    });
+    const moment = { logTime: Date.now(), version: { epoch: 3, seq: this.seq + 1 } };
+    const {
+      changes,
+      result,
+      kept = result,
+    } = evaluate(replica, leader, transaction, this.rows, moment, headOnly);
     if (changes.length === 0) return { type: 'unchanged', result };
     const version = { epoch: 3, seq: (this.seq += 1) };
     for (const { kind, key, contentType, value: bytes } of changes) {
@@ -209,10 +211,10 @@ export class MemoryStore implements Store {
       else this.rows.set(name(key), { version, contentType, value: bytes });
     }
     const entry = { kind: 'changes', version, created: false, key: changes[0]?.key ?? value } as const;
-    this.log({ ...entry, contentType: '', value: packed({ changes, result }) });
+    this.log({ ...entry, contentType: '', value: packed({ changes, result, kept }) });
     const facts = { partition: 0, created: false, replayed: false, acks: 2 };
     const outcome: WriteOutcome = { type: 'applied', version, ...facts, result };
-    this.remembered.set(scopeOf(request), { request, outcome });
+    this.remembered.set(scopeOf(request), { request, outcome: { ...outcome, result: kept } });
     return outcome;
   }
 

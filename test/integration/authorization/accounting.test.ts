@@ -1,7 +1,8 @@
 /** Rate limits and audit records under concurrency, revocation and streamed imports. */
 import { afterEach, beforeEach, describe, expect, it, jest } from '@jest/globals';
 import { encodeResult } from '../../../core/protocol/transaction.js';
-import { failureReply, resultOf } from '../../../node/api/transactions/transaction-reply.js';
+import { failureReply } from '../../../node/api/transactions/transaction-reply.js';
+import { resultOf } from '../../../node/service/store-operations.js';
 import { admin, SecuredApi, serialize, until } from './secured-api.js';
 import type { HttpRequest } from './secured-api.js';
 

@@ -4,6 +4,8 @@ import { Agent, request } from 'node:http';
 import type { IncomingMessage } from 'node:http';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { Verb } from '../../../core/access/rights.js';
+import { keyText } from '../../../core/protocol/entry.js';
+import { deadlineKey, formatDeadline } from '../../../core/protocol/expiry.js';
 import { AccessGate } from '../../../node/api/access/access-gate.js';
 import { ClientTls } from '../../../node/api/http/client-tls.js';
 import type { Store, WatchSink } from '../../../node/ports.js';
@@ -82,6 +84,14 @@ class SeededStore extends MemoryStore {
       const row = { key: Buffer.from(key), value: Buffer.from(value), contentType };
       this.write({ type: 'put', ...row, precondition, idempotencyKey: '' }, () => undefined);
     }
+    // Only a key with a TTL can be renewed.
+    const deadline = formatDeadline({
+      at: Date.now() + 3_600_000,
+      ttlMs: 3_600_000,
+      version: { epoch: 3, seq: 1 },
+    });
+    const name = keyText(deadlineKey(Buffer.from(seed[0][0])));
+    this.rows.set(name, { version: { epoch: 3, seq: 1 }, contentType: '', value: deadline });
     this.writes.length = 0;
   }
 

@@ -1,13 +1,8 @@
 /** Entity tags by RFC 9110, and the conditions made of them. */
 import { describe, expect, it } from '@jest/globals';
 import fc from 'fast-check';
-import {
-  formatVersion,
-  isListed,
-  parseTagCondition,
-  parseVersion,
-  writePrecondition,
-} from '../../../node/api/entity-tag.js';
+import { parseTagCondition, writePrecondition } from '../../../node/api/entity-tag.js';
+import { formatVersion, isListed, parseVersion } from '../../../node/service/versions.js';
 
 describe('versions', () => {
   it('are read back as they are written', () => {

@@ -1,0 +1,156 @@
+/**
+ * Translates writes into store operations, and the store's outcomes into results.
+ *
+ * The primary recognizes a retry by a hash of the encoded operation. The encoding of an existing request must
+ * therefore not change between releases, or a retry during a rolling upgrade would be rejected.
+ */
+import { KvorumError } from '../../core/errors.js';
+import type { Limits } from '../../core/limits.js';
+import type { NotApplied, Version, WriteOperation, WriteOutcome } from '../../core/protocol/operation.js';
+import { besideValueBytesMax, decodeResult, encodeTransaction } from '../../core/protocol/transaction.js';
+import type {
+  Transaction,
+  TransactionOperation,
+  TransactionResult,
+} from '../../core/protocol/transaction.js';
+import { unconditional } from './write.js';
+import type { Condition, Expiry, Put, Write } from './write.js';
+
+/** A request that the store could not complete. */
+export type StoreFailure = NotApplied | Extract<WriteOutcome, { type: 'unknown' }>;
+
+export type Applied = Extract<WriteOutcome, { type: 'applied' }> & {
+  /** The remaining TTL in milliseconds, if the key has one and it is known. */
+  expiresInMs?: number;
+  /** The remaining duration of a renewed job claim, in milliseconds. */
+  heldForMs?: number;
+};
+
+export interface PreconditionFailed {
+  type: 'preconditionFailed';
+  /** The key's version. Null if the key is absent, or if the cause is `noOwner`. */
+  current: Version | null;
+  /** Set if the failure was not caused by the request's explicit condition. */
+  cause?: 'noOwner' | 'nothingToKeep' | 'nothingToRenew';
+}
+
+/** The result of a write, whichever kind of log entry it used. `absent`: there was no key to delete. */
+export type WriteResult = Applied | PreconditionFailed | { type: 'absent' } | StoreFailure;
+
+const noValue = new Uint8Array(0);
+
+/** The default fields of a transaction operation. */
+export const noArguments = { contentType: '', value: noValue, by: 0, min: null, max: null } as const;
+
+/**
+ * Returns the store operation for a validated write: a plain log entry, or a transaction if it has an expiry.
+ *
+ * @param idempotencyKey - Empty if the write has none.
+ * @param wallMs - The current wall-clock time. Only an `at` expiry uses it. Callers should skip a key whose
+ * expiry time has passed; otherwise it is written and expires immediately.
+ */
+export function storeOperationOf(
+  write: Write,
+  idempotencyKey: string,
+  limits: Limits,
+  wallMs = 0,
+): WriteOperation {
+  const { type, key, condition: precondition } = write;
+  if (type === 'delete') return { type, key, value: noValue, contentType: '', precondition, idempotencyKey };
+  const { value, contentType, expiry } = write;
+  if (expiry === null) return { type, key, value, contentType, precondition, idempotencyKey };
+  return keyTransaction(key, precondition, operationsOfPut(write, wallMs), idempotencyKey, limits);
+}
+
+/** Returns a transaction on one key whose result contains the key's previous version, but not its value. */
+export function keyTransaction(
+  key: Uint8Array,
+  condition: Condition,
+  operations: TransactionOperation[],
+  idempotencyKey: string,
+  limits: Limits,
+): WriteOperation {
+  const transaction = { conditions: conditionsOf(key, condition), operations, reads: [key] };
+  const operation = transactionOperation(transaction, idempotencyKey, limits);
+  operation.headOnly = true;
+  return operation;
+}
+
+/** Returns the transaction operations of a put. */
+export function operationsOfPut(
+  { key, value, contentType, expiry }: Put,
+  wallMs = 0,
+): TransactionOperation[] {
+  const put: TransactionOperation = { ...noArguments, type: 'put', key, contentType, value };
+  return expiry === null ? [put] : [put, expiryOperation(key, expiry, wallMs)];
+}
+
+function expiryOperation(key: Uint8Array, expiry: Expiry, wallMs: number): TransactionOperation {
+  if (expiry.type === 'keep') return { ...noArguments, type: 'keep', key };
+  if (expiry.type === 'owner') return { ...noArguments, type: 'tie', key, value: expiry.owner };
+  const by = expiry.type === 'ttl' ? expiry.ttlMs : Math.max(1, Math.ceil(expiry.wallMs - wallMs));
+  return { ...noArguments, type: 'expire', key, by };
+}
+
+/** Returns the transaction conditions for a condition that passed `checkTransactionalCondition`. */
+export function conditionsOf(key: Uint8Array, { type, versions }: Condition): Transaction['conditions'] {
+  if (type === 'none') return [];
+  return (versions ?? [null]).map((version) => ({ key, version, exists: type === 'ifMatch' }));
+}
+
+/**
+ * Returns the store operation that executes a transaction. It is routed by the transaction's first key.
+ *
+ * @throws {@link KvorumError} `body-too-large` if the transaction does not fit into a log entry.
+ */
+export function transactionOperation(
+  transaction: Transaction,
+  idempotencyKey: string,
+  limits: Limits,
+): WriteOperation {
+  const { conditions, operations, reads } = transaction;
+  const key = operations[0]?.key ?? conditions[0]?.key ?? reads[0] ?? noValue;
+  const value = encodeTransaction(transaction);
+  if (value.length > limits.valueBytesMax + besideValueBytesMax)
+    throw new KvorumError('body-too-large', 'Nothing was applied: the transaction is too large.');
+  const fields = { key, value, contentType: '', precondition: unconditional, idempotencyKey };
+  const operation: WriteOperation = { type: 'transaction', ...fields };
+  if (needsCurrentPrimary(transaction)) operation.capability = 'tx';
+  return operation;
+}
+
+/** Returns whether a 0.2.0 primary would evaluate a transaction incorrectly. */
+function needsCurrentPrimary({ conditions, operations }: Transaction): boolean {
+  if (conditions.some(({ version, exists }) => version !== null && !exists)) return true;
+  return operations.length > 2 && operations.some(({ type }) => type === 'tie' || type === 'keep');
+}
+
+/** Decodes the result of a transaction. Returns null if the outcome has none. */
+export function resultOf(outcome: WriteOutcome): TransactionResult | null {
+  const packed = outcome.type === 'applied' || outcome.type === 'unchanged' ? outcome.result : undefined;
+  return packed === undefined || packed.length === 0 ? null : decodeResult(packed);
+}
+
+/** Returns the result of the operation that {@link storeOperationOf} created for a write. */
+export function writeResultOf(write: Write, outcome: WriteOutcome): WriteResult {
+  const expiry = write.type === 'put' ? write.expiry : null;
+  if (outcome.type === 'unchanged') return failedPut(expiry, resultOf(outcome));
+  if (outcome.type !== 'applied' || expiry === null) return outcome;
+  const result = resultOf(outcome);
+  const applied: Applied = { ...outcome, created: result?.rows[0]?.version === null };
+  // The time that remained for the first attempt would be misleading in a retry.
+  const keptMs = expiry.type === 'keep' && !outcome.replayed ? (result?.numbers[0] ?? -1) : -1;
+  const leftMs = expiry.type === 'ttl' ? expiry.ttlMs : keptMs;
+  if (leftMs >= 0) applied.expiresInMs = leftMs;
+  return applied;
+}
+
+function failedPut(expiry: Expiry | null, result: TransactionResult | null): PreconditionFailed {
+  const type = 'preconditionFailed';
+  // A 0.2.0 primary returns the key's row with `noOwner`, which the caller may have no permission to read.
+  if (result?.outcome === 'noOwner') return { type, current: null, cause: 'noOwner' };
+  const current = result?.rows[0]?.version ?? null;
+  return expiry?.type === 'keep' && current === null
+    ? { type, current, cause: 'nothingToKeep' }
+    : { type, current };
+}

@@ -1,0 +1,26 @@
+/** The text form of versions, and matching a version against a condition. */
+import type { Version } from '../../core/protocol/operation.js';
+
+/** Returns a version as `epoch-seq`. */
+export function formatVersion(version: Version): string {
+  return `${version.epoch}-${version.seq}`;
+}
+
+/** Parses `epoch-seq`, without quotes. Returns null if the text is not a version. */
+export function parseVersion(text: string): Version | null {
+  const match = /^([1-9]\d{0,15})-([1-9]\d{0,15})$/.exec(text);
+  if (match === null) return null;
+  const version = { epoch: Number(match[1]), seq: Number(match[2]) };
+  return Number.isSafeInteger(version.epoch) && Number.isSafeInteger(version.seq) ? version : null;
+}
+
+/** A list of versions. Null matches every version of an existing key. */
+export interface VersionList {
+  versions: Version[] | null;
+}
+
+/** Returns whether the current version of a key is in a list. An absent key (null) never is. */
+export function isListed({ versions }: VersionList, current: Version | null): boolean {
+  if (current === null) return false;
+  return versions?.some(({ epoch, seq }) => epoch === current.epoch && seq === current.seq) ?? true;
+}

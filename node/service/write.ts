@@ -1,0 +1,140 @@
+/**
+ * The write model shared by single-key requests, batches, transactions, imports and key restores: its types,
+ * its validation and the permissions that it requires. `store-operations.ts` translates it for the store.
+ */
+import { Buffer } from 'node:buffer';
+import type { Need } from '../../core/access/rights.js';
+import { KvorumError } from '../../core/errors.js';
+import type { ErrorCode } from '../../core/errors.js';
+import { expiringKeyBytesMax } from '../../core/protocol/expiry.js';
+import type { Precondition } from '../../core/protocol/operation.js';
+import { tagOf } from '../../core/ring/hash.js';
+import { malformedBody } from './row-form.js';
+
+/** The state that a key must be in for a write to be applied. */
+export type Condition = Precondition;
+
+export const unconditional: Condition = { type: 'none', versions: null };
+export const ifAbsent: Condition = { type: 'ifNoneMatch', versions: null };
+
+/** Specifies when a written key expires. */
+export type Expiry =
+  /** After `ttlMs` milliseconds. */
+  | { type: 'ttl'; ttlMs: number }
+  /** At a wall-clock time, in milliseconds since 1970. Used by imports and restores. */
+  | { type: 'at'; wallMs: number }
+  /** Preserves the key's current expiry time or owner. The write fails if the key is absent. */
+  | { type: 'keep' }
+  /** Together with another key of the same `{tag}`. The write fails if that key is absent. */
+  | { type: 'owner'; owner: Uint8Array };
+
+export interface Put {
+  type: 'put';
+  key: Uint8Array;
+  value: Uint8Array;
+  /** Empty if the value has no content type. */
+  contentType: string;
+  condition: Condition;
+  /** Null makes the key permanent. */
+  expiry: Expiry | null;
+}
+
+export interface Delete {
+  type: 'delete';
+  key: Uint8Array;
+  condition: Condition;
+}
+
+export type Write = Put | Delete;
+
+/** Ten years. */
+export const ttlSecondsMax = 315_360_000;
+
+/**
+ * Returns a validation error.
+ *
+ * @param code - The error code for a request that has a single operation.
+ * @param where - The position of the operation in a request body, such as `operation 3`; null if there is none.
+ */
+export function invalid(code: ErrorCode, where: string | null, problem: string): KvorumError {
+  return where === null
+    ? new KvorumError(code, `Nothing was applied: ${problem}.`)
+    : malformedBody(where, problem);
+}
+
+/**
+ * Converts a TTL in seconds to milliseconds. Fractions are rounded up, so that no key expires early.
+ *
+ * @param field - The name of the parameter or field, for the error message.
+ * @throws {@link KvorumError} unless `seconds` is a number above 0 and at most {@link ttlSecondsMax}.
+ */
+export function ttlMsOf(seconds: unknown, field: string, where: string | null): number {
+  // `toFixed` removes floating-point noise: 1.1 * 1000 is slightly above 1100.
+  if (typeof seconds === 'number' && seconds > 0 && seconds <= ttlSecondsMax)
+    return Math.max(1, Math.ceil(Number((seconds * 1_000).toFixed(4))));
+  const problem = `${field} must be a number of seconds above 0, up to ${ttlSecondsMax}`;
+  throw invalid('malformed-query', where, problem);
+}
+
+/** Throws {@link KvorumError} if a key is too long to have a TTL. */
+export function checkExpiringKey(key: Uint8Array, where: string | null): void {
+  if (key.length > expiringKeyBytesMax)
+    throw invalid('malformed-key', where, `a key with a TTL is at most ${expiringKeyBytesMax} bytes long`);
+}
+
+/** Throws {@link KvorumError} if a condition cannot be evaluated as part of a transaction. */
+export function checkTransactionalCondition({ type, versions }: Condition, where: string | null): void {
+  if (type === 'ifMatch' && versions !== null && versions.length !== 1)
+    throw invalid('malformed-header', where, 'with an expiry option, If-Match must be one version or *');
+}
+
+/**
+ * Validates the combination of a put's key, condition and expiry.
+ *
+ * @param where - See {@link invalid}.
+ * @throws {@link KvorumError} if the combination is invalid.
+ */
+export function checkPut({ key, condition, expiry }: Put, where: string | null): void {
+  if (expiry === null) return;
+  checkTransactionalCondition(condition, where);
+  if (expiry.type === 'owner') checkOwner(key, expiry.owner, where);
+  else if (expiry.type !== 'keep') checkExpiringKey(key, where);
+  else if (isIfAbsent(condition))
+    throw invalid(
+      'malformed-query',
+      where,
+      'ttl=keep requires an existing key, but the condition forbids one',
+    );
+}
+
+function checkOwner(key: Uint8Array, owner: Uint8Array, where: string | null): void {
+  if (Buffer.compare(key, owner) === 0) throw invalid('malformed-query', where, 'with must name another key');
+  if (tagOf(key) === null || tagOf(key) !== tagOf(owner)) {
+    const problem = 'with must name a key that has the same {tag}, such as {w7}:alive for {w7}:job';
+    throw invalid('different-tags', where, problem);
+  }
+  if (key.length + owner.length > expiringKeyBytesMax)
+    throw invalid(
+      'malformed-key',
+      where,
+      `a key and its owner are at most ${expiringKeyBytesMax} bytes in total`,
+    );
+}
+
+/** Returns whether a condition requires the key to be absent. */
+export function isIfAbsent({ type, versions }: Condition): boolean {
+  return type === 'ifNoneMatch' && versions === null;
+}
+
+/**
+ * Returns the permissions that a write requires. A condition reveals the key's version, and an owner reveals
+ * whether that key exists, so both require `read`.
+ */
+export function permissionsOfWrite(write: Write): Need[] {
+  const { type, key, condition } = write;
+  const needs: Need[] = [{ verb: type === 'put' ? 'write' : 'delete', keys: key }];
+  if (condition.type !== 'none') needs.push({ verb: 'read', keys: key });
+  if (type === 'put' && write.expiry?.type === 'owner')
+    needs.push({ verb: 'read', keys: write.expiry.owner });
+  return needs;
+}
