@@ -55,7 +55,7 @@ export interface Facts {
 export type Next =
   | { type: 'return' }
   | { type: 'repeat'; pauseMs: number; elsewhere: boolean; cost: number }
-  /** Until others have left something for retries; then to be decided again. */
+  /** The retry budget is exhausted: pause, then decide again. */
   | { type: 'wait'; pauseMs: number }
   | { type: 'fail'; applied: Applied };
 

@@ -1,17 +1,41 @@
 /**
- * How many retries a client may make: ten, and then a tenth of its requests. More would feed the overload
- * that they are an answer to. One that succeeds does not count, so that a failover holds nobody up for long.
+ * A token bucket that limits the retries of a client, so that they do not amplify an overload.
+ *
+ * It allows a burst of 10 retries and refills by one retry per 10 requests and one per second. The refill over
+ * time keeps a client with a single call in flight retrying throughout an outage. Retries of a call that
+ * succeeds are refunded, so a failover does not use up the budget.
  */
 
-export const creditMax = 10;
-const creditOfRequest = 0.1;
+const capacity = 10;
+const creditPerRequest = 0.1;
+const creditPerMs = 1 / 1_000;
 
-/** After a request that is no retry. */
-export function earnCredit(credit: number): number {
-  return Math.min(creditMax, credit + creditOfRequest);
-}
+export class RetryBudget {
+  private credit = capacity;
+  private refilledAt: number | undefined;
 
-/** After a call that succeeded, with what its retries had cost. */
-export function refundCredit(credit: number, spent: number): number {
-  return Math.min(creditMax, credit + spent);
+  /** Returns the number of retries allowed at `nowMs`, a reading of the monotonic clock. */
+  available(nowMs: number): number {
+    this.refill(nowMs);
+    return this.credit;
+  }
+
+  /** Adds the credit for the time since the previous refill. */
+  refill(nowMs: number): void {
+    this.refund(creditPerMs * (nowMs - (this.refilledAt ?? nowMs)));
+    this.refilledAt = nowMs;
+  }
+
+  /** Adds the credit for a request that is not a retry. */
+  recordRequest(): void {
+    this.refund(creditPerRequest);
+  }
+
+  spend(credit: number): void {
+    this.credit -= credit;
+  }
+
+  refund(credit: number): void {
+    this.credit = Math.min(capacity, this.credit + credit);
+  }
 }

@@ -10,7 +10,7 @@ import { afterAttempt, nextStep } from './next-step.js';
 import type { CallState, Failed } from './next-step.js';
 import { replyOf } from './reply.js';
 import type { Reply } from './reply.js';
-import { creditMax, earnCredit, refundCredit } from './retry-budget.js';
+import { RetryBudget } from './retry-budget.js';
 import { pause, within } from './time-limit.js';
 import { TokenSource } from './token-source.js';
 import type { Token } from './token-source.js';
@@ -68,7 +68,7 @@ const tooLate: Failed = { type: 'refused', cause: new Error('No time was left') 
 
 export class Transport {
   private endpoint: number;
-  private credit = creditMax;
+  private readonly budget = new RetryBudget();
   /** Names begin with what no other client has, and then count, which keeps the store's index tidy. */
   private readonly client = randomText();
   private writes = 0;
@@ -87,7 +87,7 @@ export class Transport {
     const remainingMs = timeLeft(call.timeoutMs ?? timeoutMs, isWrite);
     const headers = { ...call.headers };
     if (isWrite) headers['Idempotency-Key'] = `${this.client}-${(this.writes += 1)}`;
-    this.credit = earnCredit(this.credit);
+    this.budget.recordRequest();
     const namesVersion = call.namesVersion === true;
     let state: CallState = { isWrite, namesVersion, attempts: 0, uncertain: false };
     let spent = 0;
@@ -101,14 +101,14 @@ export class Transport {
       const decide = () =>
         nextStep(state, outcome, {
           remainingMs: remainingMs(),
-          credit: this.credit,
+          credit: this.budget.available(performance.now()),
           chance: Math.random(),
           mayRenewToken,
         });
       let next = decide();
       for (; next.type === 'wait'; next = decide()) await pause(next.pauseMs, call.signal);
       if (next.type === 'return') {
-        this.credit = refundCredit(this.credit, spent);
+        this.budget.refund(spent);
         return outcome as Reply;
       }
       if (next.type === 'fail') {
@@ -118,7 +118,7 @@ export class Transport {
         this.tokens.drop(token);
         mayRenewToken = false;
       }
-      this.credit -= next.cost;
+      this.budget.spend(next.cost);
       spent += next.cost;
       if (next.elsewhere) this.endpoint = endpointAfter(this.endpoint, at, endpoints.length);
       if (next.pauseMs > 0) await pause(next.pauseMs, call.signal);

@@ -2,7 +2,7 @@ import { describe, expect, it } from '@jest/globals';
 import { endpointAfter, firstEndpoint } from '../../client/endpoint-choice.js';
 import { afterAttempt, nextStep } from '../../client/next-step.js';
 import type { CallState, Facts, Outcome } from '../../client/next-step.js';
-import { creditMax, earnCredit, refundCredit } from '../../client/retry-budget.js';
+import { RetryBudget } from '../../client/retry-budget.js';
 
 const write: CallState = { isWrite: true, namesVersion: false, attempts: 0, uncertain: false };
 const read: CallState = { ...write, isWrite: false };
@@ -124,15 +124,16 @@ describe('what may have been applied, after an attempt without an answer', () =>
 });
 
 describe('a client', () => {
-  it('has ten retries, and one more for ten requests', () => {
-    let credit = creditMax;
-    for (let request = 0; request < 1_000; request += 1) credit = earnCredit(credit);
-    expect(credit).toBe(10);
-    credit = 0;
-    for (let request = 0; request < 11; request += 1) credit = earnCredit(credit);
-    expect(Math.floor(credit)).toBe(1);
-    expect(refundCredit(credit, 3)).toBeCloseTo(4.1);
-    expect(refundCredit(credit, 30)).toBe(10);
+  it('has ten retries, and earns one per ten requests and one per second', () => {
+    const budget = new RetryBudget();
+    for (let request = 0; request < 1_000; request += 1) budget.recordRequest();
+    expect(budget.available(0)).toBe(10);
+    budget.spend(10);
+    for (let request = 0; request < 11; request += 1) budget.recordRequest();
+    expect(budget.available(0)).toBeCloseTo(1.1);
+    expect(budget.available(3_000)).toBeCloseTo(4.1);
+    budget.refund(30);
+    expect(budget.available(60_000)).toBe(10);
   });
 
   it('begins anywhere, and moves on once for all that fail together', () => {

@@ -1,5 +1,5 @@
 /** Watches, mirrors and locks over a network that fails, or a store that has forgotten. */
-import { describe, expect, it } from '@jest/globals';
+import { afterEach, describe, expect, it, jest } from '@jest/globals';
 import { AccessError, connect, increment, KvorumError, mirror, watch, withLock } from '@kvorum/client';
 import type { Change, Fetch } from '@kvorum/client';
 import { MemoryStore } from '@kvorum/client/testing';
@@ -21,7 +21,23 @@ function refusal(status: number, code: string): Awaited<ReturnType<Fetch>> {
   return { status, headers: { get: () => null }, arrayBuffer: () => Promise.resolve(body.buffer) };
 }
 
+afterEach(() => void jest.useRealTimers());
+
 describe('a watch', () => {
+  it.each([429, 502, 503])('resumes after 40 seconds of %i responses', async (status) => {
+    jest.useFakeTimers();
+    let isDown = true;
+    const { far } = twoWays(async (_url, deliver) => (isDown ? refusal(status, 'unavailable') : deliver()));
+    const received: unknown[] = [];
+    void watch(far, { initial: true })
+      .next()
+      .then(({ value }) => received.push(value));
+    await jest.advanceTimersByTimeAsync(40_000);
+    isDown = false;
+    await jest.advanceTimersByTimeAsync(3_000);
+    expect(received).toEqual([{ type: 'live' }]);
+  });
+
   it('tells each change once while questions and answers are lost', async () => {
     const { kv, far } = twoWays(async (_url, deliver) => {
       const chance = Math.random();
