@@ -58,6 +58,7 @@ export const ruleTexts = {
   'feed-committed-only': 'whoever watches is told of committed entries alone',
   'feed-without-gaps': 'a watch goes on where it was, or is told that something is missing',
   'cursor-after-delivery': 'a watch cursor never covers a change that is still queued for its watcher',
+  'watch-needs-quorum': 'a watch counts as up to date only if the primary has a lease or a quorum',
   'positions-name-epochs': 'a position that was told counts only if the log still has its epoch there',
   'lease-checked-after-read': 'the lease is checked after the value was read',
   'fresh-confirmation': 'a read without a lease is confirmed by requests sent after it arrived',

@@ -11,6 +11,8 @@ export const defaultThresholds = Object.freeze({
   watchReadBytes: 256 * 1024,
   /** Bytes after which a response to a watch request of another worker takes no further partitions. */
   watchResponseBytes: 4 * 1024 * 1024,
+  /** Bytes queued for delivery to watchers above which a worker stops reading the logs. */
+  watchQueueBytes: 4 * 1024 * 1024,
   /** Bytes after which a long poll that is catching up is answered. */
   longPollBytes: 1024 * 1024,
   /** Approximate microseconds of work on listings in one event loop iteration. */

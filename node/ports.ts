@@ -190,6 +190,11 @@ export interface WatchRequest {
   partitions: readonly number[];
   /** Null: from now on. */
   since: Positions | null;
+  /**
+   * Reports `live` without waiting for the primaries to confirm their leadership, which saves a round trip.
+   * The caller must then check {@link Watch.isConfirmed} before it reports that nothing has changed.
+   */
+  confirmsLazily?: boolean;
 }
 
 /** Who is told of what is committed. */
@@ -213,6 +218,8 @@ export interface Watch {
   resume(): void;
   /** Up to where it was told, in each partition. */
   positions(): Positions;
+  /** Returns true if all primaries have confirmed their leadership since the watch started. */
+  isConfirmed(): boolean;
   /** Nothing is told any more. */
   stop(): void;
 }

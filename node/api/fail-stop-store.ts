@@ -19,6 +19,7 @@ export function failStopStore(store: Store, fatal: (error: unknown) => never): S
     start: () => guarded(() => watch.start()),
     resume: () => guarded(() => watch.resume()),
     positions: () => guarded(() => watch.positions()),
+    isConfirmed: () => guarded(() => watch.isConfirmed()),
     stop: () => guarded(() => watch.stop()),
   });
   return {

@@ -71,8 +71,19 @@ function perspectiveOf({ id, worker, pidOf, attempts, now, tls, rejected }: Show
   };
 }
 
+/**
+ * Returns true if the worker reaches neither a controller nor a quorum of any partition. A worker that still
+ * reaches a controller stays ready: it serves eventual reads, and the controller decides whether it is lost.
+ */
+function isIsolated(shown: Shown): boolean {
+  if (shown.worker.controllerCount > 0) return false;
+  const { total, withoutQuorum } = statusView(shown.worker.ring(), perspectiveOf(shown)).partitions;
+  return withoutQuorum === total;
+}
+
 /** Live: the event loop turns, or nobody would answer. Losing the quorum must not get a worker killed. */
-export function workerProbes({ worker, isLeaving, isClosed, tls }: Shown): Probes {
+export function workerProbes(shown: Shown): Probes {
+  const { worker, isLeaving, isClosed, tls } = shown;
   return {
     live: () => null,
     started: () => null,
@@ -80,7 +91,10 @@ export function workerProbes({ worker, isLeaving, isClosed, tls }: Shown): Probe
       if (isLeaving()) return 'this worker is about to stop';
       if (isClosed()) return 'this worker does not know who may do what: its log says why';
       if (tls.isClosed) return 'this worker has no certificate to show yet: its log says why';
-      return worker.ring() === null ? 'this worker has not heard of a ring yet' : null;
+      if (worker.ring() === null) return 'this worker has not heard of a ring yet';
+      return isIsolated(shown)
+        ? 'this worker reaches neither a controller nor a quorum of any partition'
+        : null;
     },
   };
 }

@@ -9,6 +9,9 @@ import type { Clock, LocalReplicas } from '../ports.js';
 /** Of one answer, about: it is one message. What does not fit is asked for again at once. */
 const answerBytesMax = 4 * 1024 * 1024;
 
+/** Maximum time for which partitions that are waiting for a quorum delay the results of other partitions. */
+const quorumWaitMs = 1_000;
+
 export type PartsDone = (parts: ChangesPart[]) => void;
 
 interface Waiting {
@@ -17,7 +20,12 @@ interface Waiting {
   giveUpAt: number;
   /** Partitions in which something was committed since. */
   changed: Set<number>;
-  isReading: boolean;
+  /** The results so far. */
+  parts: ChangesPart[];
+  /** The number of reads in progress, and how many of them need a lease or a quorum. */
+  reads: number;
+  confirmations: number;
+  readAt: number;
   done: PartsDone;
 }
 
@@ -41,7 +49,10 @@ export class ChangeAnswers {
       bytesMax,
       giveUpAt: this.clock.now() + waitMs,
       changed: new Set(partitions.map(({ partition }) => partition)),
-      isReading: false,
+      parts: [],
+      reads: 0,
+      confirmations: 0,
+      readAt: 0,
       done,
     };
     this.waiting.add(waiting);
@@ -50,42 +61,44 @@ export class ChangeAnswers {
 
   tick(): void {
     const now = this.clock.now();
-    for (const waiting of [...this.waiting])
-      if (waiting.giveUpAt <= now && !waiting.isReading) this.finish(waiting, []);
+    for (const waiting of [...this.waiting]) {
+      const { reads, confirmations, parts, readAt, giveUpAt } = waiting;
+      const isBlocked = reads === confirmations && parts.length > 0 && now - readAt >= quorumWaitMs;
+      if (isBlocked || (reads === 0 && giveUpAt <= now)) this.finish(waiting);
+    }
   }
 
   get isIdle(): boolean {
     return this.waiting.size === 0;
   }
 
-  private finish(waiting: Waiting, parts: ChangesPart[]): void {
-    this.waiting.delete(waiting);
-    waiting.done(parts);
+  private finish(waiting: Waiting): void {
+    if (this.waiting.delete(waiting)) waiting.done([...waiting.parts]);
   }
 
   /** Reads the partitions that may have something new; waits on if none has. */
   private look(waiting: Waiting): void {
-    const parts: ChangesPart[] = [];
-    const { changed } = waiting;
+    const { changed, parts } = waiting;
     waiting.changed = new Set();
-    waiting.isReading = true;
-    let open = 1;
+    waiting.readAt = this.clock.now();
+    waiting.reads = 1;
     let bytes = 0;
     const settle = () => {
-      open -= 1;
-      if (open > 0) return;
-      waiting.isReading = false;
-      if (parts.length > 0 || waiting.giveUpAt <= this.clock.now()) this.finish(waiting, parts);
+      waiting.reads -= 1;
+      if (waiting.reads > 0) return;
+      if (parts.length > 0 || waiting.giveUpAt <= this.clock.now()) this.finish(waiting);
       else if (waiting.changed.size > 0) this.look(waiting);
     };
     for (const partition of changed) {
       const asked = waiting.partitions.get(partition);
       if (asked === undefined) continue;
-      open += 1;
+      waiting.reads += 1;
       // Before it is read: what is committed from now on is told.
       this.local.awaitCommit(partition, this.alarmOf(partition));
       const { epoch, after } = asked;
+      if (after === null) waiting.confirmations += 1;
       this.local.readChanges(partition, epoch, { after, bytesMax: waiting.bytesMax }, (outcome) => {
+        if (after === null) waiting.confirmations -= 1;
         const part = partOf(partition, outcome, after === null);
         if (part !== null && bytes < answerBytesMax) parts.push(part);
         for (const entry of part?.entries ?? []) bytes += entry.length;
@@ -115,7 +128,7 @@ export class ChangeAnswers {
     this.defer(() => {
       this.isPlanned = false;
       for (const waiting of [...this.waiting]) {
-        if (waiting.changed.size > 0 && !waiting.isReading) this.look(waiting);
+        if (waiting.changed.size > 0 && waiting.reads === 0) this.look(waiting);
       }
     });
   }

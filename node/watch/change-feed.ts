@@ -40,6 +40,8 @@ export interface FeedListener {
   changes(partition: number, entries: readonly Entry[], through: Version): void;
   /** What follows the position is not to be had any more. */
   gone(partition: number): void;
+  /** Called before a request is sent to a primary. */
+  sending?(): void;
 }
 
 interface Fed {
@@ -49,7 +51,6 @@ interface Fed {
   question: number;
   askedWorker: WorkerId;
   retryAt: number;
-  heardAt: number;
 }
 
 type Group = ChangesQuestion['partitions'];
@@ -58,6 +59,7 @@ export class ChangeFeed {
   private readonly fed = new Map<number, Fed>();
   private lastQuestion = 0;
   private isPlanned = false;
+  private isPaused = false;
 
   constructor(
     private readonly options: ChangeFeedOptions,
@@ -71,8 +73,7 @@ export class ChangeFeed {
   }
 
   add(partition: number, position: Version | null): void {
-    const heardAt = this.options.clock.now();
-    this.fed.set(partition, { position, question: 0, askedWorker: '', retryAt: 0, heardAt });
+    this.fed.set(partition, { position, question: 0, askedWorker: '', retryAt: 0 });
     this.plan();
   }
 
@@ -84,12 +85,15 @@ export class ChangeFeed {
     return this.fed.size;
   }
 
-  /** Partitions of which nobody has said anything for so long. */
-  silentFor(ms: number): number[] {
-    const since = this.options.clock.now() - ms;
-    const silent: number[] = [];
-    for (const [partition, { heardAt }] of this.fed) if (heardAt < since) silent.push(partition);
-    return silent;
+  /** Stops sending requests until {@link resume} is called. Responses in flight are still delivered. */
+  pause(): void {
+    this.isPaused = true;
+  }
+
+  resume(): void {
+    if (!this.isPaused) return;
+    this.isPaused = false;
+    this.plan();
   }
 
   /** Primaries may be others now: those are asked at once. */
@@ -119,6 +123,7 @@ export class ChangeFeed {
 
   /** Asks for all partitions that nobody is asked for, one question for each primary. */
   private ask(): void {
+    if (this.isPaused) return;
     for (const [worker, group] of this.groups()) this.askWorker(worker, group);
   }
 
@@ -146,6 +151,7 @@ export class ChangeFeed {
 
   private askWorker(worker: WorkerId, partitions: Group): void {
     const { id, questions, answers } = this.options;
+    this.listener.sending?.();
     this.lastQuestion += 1;
     const number = this.lastQuestion;
     for (const { partition } of partitions) {
@@ -164,15 +170,20 @@ export class ChangeFeed {
   /** `parts`: null if there was no answer. */
   private answered(number: number, asked: Group, parts: readonly ChangesPart[] | null): void {
     const now = this.options.clock.now();
-    for (const { partition } of asked) {
+    const askedFrom = new Map<number, Version | null>();
+    for (const { partition, after } of asked) {
       const fed = this.fed.get(partition);
-      if (fed?.question !== number) continue;
+      const isCurrent = fed?.question === number;
+      // A superseded request may predate the feed, so its result does not show where the log ends now.
+      if (isCurrent || (after !== null && fed?.position !== null)) askedFrom.set(partition, after);
+      if (!isCurrent) continue;
       fed.question = 0;
       if (parts === null) fed.retryAt = now + retryMs;
-      else fed.heardAt = now;
     }
-    const askedFrom = new Map(asked.map(({ partition, after }) => [partition, after]));
-    for (const part of parts ?? []) this.take(part, askedFrom.get(part.partition) ?? null, now);
+    for (const part of parts ?? []) {
+      const after = askedFrom.get(part.partition);
+      if (after !== undefined) this.take(part, after, now);
+    }
     this.plan();
   }
 

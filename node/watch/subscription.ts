@@ -21,6 +21,12 @@ export interface SharedFeed {
   /** Of those that are known; the same object for all who ask for the same list, until one moves on. */
   positionsOf(partitions: readonly number[]): Positions;
   leave(subscription: Subscription): void;
+  /** The current confirmation round; see `FeedFreshness`. */
+  readonly round: number;
+  /** Returns true if the feed has delivered every write that was acknowledged before `round` ended. */
+  isConfirmed(partitions: readonly number[], round: number): boolean;
+  /** Confirms the subscription's partitions as soon as possible, then calls its `tellIfLive`. */
+  requestConfirmation(subscription: Subscription): void;
   /**
    * Returns the partition in which changes are still queued for a subscription, and the position that
    * precedes them. Returns null if the subscription has received all changes up to the shared positions.
@@ -39,6 +45,8 @@ export class Subscription implements Watch {
   private isPaused = false;
   private isLive = false;
   private hasBegun = false;
+  private startRound = Infinity;
+  private wasConfirmed = false;
   isOver = false;
 
   constructor(
@@ -54,10 +62,17 @@ export class Subscription implements Watch {
   }
 
   start(): void {
-    const { partitions, since } = this.request;
+    const { partitions, since, confirmsLazily = false } = this.request;
+    this.startRound = this.shared.round;
+    if (!confirmsLazily) this.shared.requestConfirmation(this);
     for (const partition of partitions) this.behind.set(partition, since?.get(partition) ?? null);
     for (const partition of partitions) this.tryToFollow(partition);
     this.tellIfLive();
+  }
+
+  isConfirmed(): boolean {
+    this.wasConfirmed ||= this.shared.isConfirmed(this.request.partitions, this.startRound);
+    return this.wasConfirmed;
   }
 
   follows(partition: number): boolean {
@@ -186,8 +201,10 @@ export class Subscription implements Watch {
     else this.pause();
   }
 
-  private tellIfLive(): void {
+  /** Reports `live` to the sink once the subscription has caught up with a confirmed feed. */
+  tellIfLive(): void {
     if (this.isLive || this.behind.size > 0 || this.isOver) return;
+    if (this.request.confirmsLazily !== true && !this.isConfirmed()) return;
     this.isLive = true;
     this.hasBegun = true;
     if (!this.sink.live()) this.pause();

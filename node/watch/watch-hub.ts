@@ -6,11 +6,13 @@
 import { keyText } from '../../core/protocol/entry.js';
 import type { Entry } from '../../core/protocol/entry.js';
 import type { Version } from '../../core/protocol/operation.js';
+import { thresholds } from '../../core/thresholds.js';
 import { changesIn } from './change.js';
 import type { Change } from './change.js';
 import { ChangeFeed } from './change-feed.js';
 import type { ChangeFeedOptions } from './change-feed.js';
 import type { Positions } from './cursor.js';
+import { FeedFreshness } from './feed-freshness.js';
 import { Subscription } from './subscription.js';
 import type { WatchRequest, WatchSink } from '../ports.js';
 import type { SharedFeed } from './subscription.js';
@@ -20,8 +22,8 @@ import { WatchIndex } from './watch-index.js';
 const toldPerTurn = 100;
 /** To send so much takes as long as to send anything. */
 const bytesOfOne = 16 * 1024;
-/** A worker that hears of a partition from nobody for so long sends its clients elsewhere. */
-const silentMsMax = 10_000;
+/** Approximate memory overhead of a queued part. */
+const partOverheadBytes = 1024;
 /**
  * A feed outlives its last watcher by this: a client that polls is soon back. Else each poll would leave
  * questions behind at other workers, which take only so many.
@@ -32,6 +34,7 @@ interface Part {
   partition: number;
   entries: readonly Entry[];
   through: Version;
+  bytes: number;
 }
 
 /** The fan-out of one {@link Part}, which can span several event loop iterations. */
@@ -39,12 +42,16 @@ interface Delivery {
   partition: number;
   /** Position of the shared feed before this part. */
   from: Version;
+  through: Version;
   /** The subscriptions that have yet to receive the part, each with its matching changes. */
   pending: Map<Subscription, Change[]>;
 }
 
 export class WatchHub implements SharedFeed {
   private readonly feed: ChangeFeed;
+  private readonly freshness: FeedFreshness;
+  /** Subscriptions that become live when their partitions have been confirmed. */
+  private readonly unconfirmed = new Set<Subscription>();
   private readonly index = new WatchIndex<Subscription>();
   private readonly subscriptions = new Set<Subscription>();
   /** By partition: how many watch it, and up to where they were told. */
@@ -55,17 +62,18 @@ export class WatchHub implements SharedFeed {
   /** What {@link positionsOf} was asked for last; null once a position has changed. */
   private newest: { partitions: readonly number[]; positions: Positions } | null = null;
   private parts: Part[] = [];
+  private queuedBytes = 0;
   private delivery: Delivery | null = null;
   private isPlanned = false;
+  private isNotifyPlanned = false;
 
   constructor(private readonly options: ChangeFeedOptions) {
     this.feed = new ChangeFeed(options, {
-      changes: (partition, entries, through) => {
-        this.parts.push({ partition, entries, through });
-        this.tell();
-      },
+      changes: (partition, entries, through) => this.enqueue(partition, entries, through),
       gone: (partition) => this.lost(partition),
+      sending: () => this.freshness.advanceRound(),
     });
+    this.freshness = new FeedFreshness(options, () => this.notifyUnconfirmed());
   }
 
   get size(): number {
@@ -78,11 +86,43 @@ export class WatchHub implements SharedFeed {
     this.subscriptions.add(subscription);
     for (const watched of request.watched) this.index.add(watched, subscription);
     for (const partition of request.partitions) {
-      if (!this.watchers.has(partition)) this.feed.add(partition, null);
+      if (!this.watchers.has(partition)) this.startFeed(partition);
       this.watchers.set(partition, (this.watchers.get(partition) ?? 0) + 1);
       this.unwatched.delete(partition);
     }
     return subscription;
+  }
+
+  get round(): number {
+    return this.freshness.round;
+  }
+
+  isConfirmed(partitions: readonly number[], round: number): boolean {
+    return this.freshness.isConfirmed(partitions, round);
+  }
+
+  requestConfirmation(subscription: Subscription): void {
+    this.unconfirmed.add(subscription);
+    this.freshness.request(subscription.request.partitions);
+  }
+
+  /** Runs once per event loop iteration, because one response confirms many partitions. */
+  private notifyUnconfirmed(): void {
+    if (this.isNotifyPlanned || this.unconfirmed.size === 0) return;
+    this.isNotifyPlanned = true;
+    this.options.defer(() => {
+      this.isNotifyPlanned = false;
+      for (const subscription of [...this.unconfirmed]) {
+        if (!subscription.isConfirmed()) continue;
+        this.unconfirmed.delete(subscription);
+        subscription.tellIfLive();
+      }
+    });
+  }
+
+  private startFeed(partition: number): void {
+    this.feed.add(partition, null);
+    this.freshness.add(partition);
   }
 
   undelivered(subscription: Subscription): Pick<Delivery, 'partition' | 'from'> | null {
@@ -112,6 +152,7 @@ export class WatchHub implements SharedFeed {
   leave(subscription: Subscription): void {
     if (!this.subscriptions.delete(subscription)) return;
     this.cancelDelivery(subscription);
+    this.unconfirmed.delete(subscription);
     for (const watched of subscription.request.watched) this.index.delete(watched, subscription);
     for (const partition of subscription.request.partitions) {
       const watchers = (this.watchers.get(partition) ?? 1) - 1;
@@ -128,6 +169,7 @@ export class WatchHub implements SharedFeed {
       this.watchers.delete(partition);
       this.forget(partition);
       this.feed.remove(partition);
+      this.freshness.remove(partition);
     }
   }
 
@@ -136,10 +178,13 @@ export class WatchHub implements SharedFeed {
     this.positions.delete(partition);
     this.newest = null;
     this.parts = this.parts.filter((part) => part.partition !== partition);
+    this.queuedBytes = this.parts.reduce((sum, { bytes }) => sum + bytes, 0);
+    if (this.delivery?.partition === partition) this.delivery = null;
   }
 
   ringChanged(): void {
     this.feed.ringChanged();
+    this.freshness.ringChanged();
     for (const subscription of this.subscriptions) subscription.ringChanged();
   }
 
@@ -147,8 +192,9 @@ export class WatchHub implements SharedFeed {
     if (this.watchers.size === 0) return;
     this.endUnwatched();
     this.feed.tick();
+    this.freshness.tick();
     for (const subscription of [...this.subscriptions]) subscription.tick();
-    const silent = this.feed.silentFor(silentMsMax);
+    const silent = this.freshness.stalePartitions();
     if (silent.length > 0) this.endThoseOf(silent);
   }
 
@@ -162,9 +208,17 @@ export class WatchHub implements SharedFeed {
   private lost(partition: number): void {
     // It begins anew, also if some of them come back at once, so that it is never without watchers.
     this.forget(partition);
-    this.feed.add(partition, null);
+    this.startFeed(partition);
     for (const subscription of [...this.subscriptions])
       if (subscription.request.partitions.includes(partition)) subscription.gone();
+  }
+
+  private enqueue(partition: number, entries: readonly Entry[], through: Version): void {
+    const bytes = entries.reduce((sum, entry) => sum + entry.bytes.length, partOverheadBytes);
+    this.parts.push({ partition, entries, through, bytes });
+    this.queuedBytes += bytes;
+    if (this.queuedBytes > thresholds.watchQueueBytes) this.feed.pause();
+    this.tell();
   }
 
   /** Delivers queued parts in order, and yields to the event loop when the budget is used up. */
@@ -176,7 +230,8 @@ export class WatchHub implements SharedFeed {
         continue;
       }
       const part = this.parts.shift();
-      if (part === undefined) return;
+      if (part === undefined) return this.feed.resume();
+      this.queuedBytes -= part.bytes;
       this.begin(part);
     }
     if (this.isPlanned) return;
@@ -188,7 +243,7 @@ export class WatchHub implements SharedFeed {
   }
 
   /** Delivers to pending subscriptions until `budget` is used up, and returns the remaining budget. */
-  private deliver({ partition, pending }: Delivery, budget: number): number {
+  private deliver({ partition, through, pending }: Delivery, budget: number): number {
     let left = budget;
     for (const [subscription, changes] of pending) {
       pending.delete(subscription);
@@ -196,7 +251,9 @@ export class WatchHub implements SharedFeed {
       left -= costOf(changes);
       if (left <= 0) return left;
     }
-    if (this.delivery?.pending === pending) this.delivery = null;
+    if (this.delivery?.pending !== pending) return left;
+    this.delivery = null;
+    this.freshness.delivered(partition, through);
     return left;
   }
 
@@ -217,9 +274,10 @@ export class WatchHub implements SharedFeed {
       }
     }
     if (from !== undefined) {
-      this.delivery = { partition, from, pending: found };
+      this.delivery = { partition, from, through, pending: found };
       return;
     }
+    this.freshness.delivered(partition, through);
     for (const subscription of [...this.subscriptions])
       if (subscription.request.partitions.includes(partition)) subscription.feedBegan(partition);
   }

@@ -39,17 +39,7 @@ export class ChangeReads {
   read(replica: Replica, leader: Leader, read: ChangesRead, done: ChangesDone): void {
     const { log } = replica;
     const { after } = read;
-    if (after === null) {
-      // What was acknowledged before the question is up to here: only a primary that is still one knows.
-      const through = positionAt(replica, log.commitSeq);
-      return this.reads.answer(replica, leader, {
-        needSeq: 0,
-        round: confirmingRound(leader),
-        giveUpAt: this.context.now + this.context.limits.requestDeadlineMs,
-        answer: () => done({ type: 'found', entries: [], through }),
-        refuse: (detail) => done(notApplied('noQuorum', detail)),
-      });
-    }
+    if (after === null) return this.readEnd(replica, leader, done);
     if (!reachesBackTo(log, after)) return this.answer(done, { type: 'gone' });
     const committedSeq = holds('feed-committed-only') ? log.commitSeq : log.lastSeq;
     if (after.seq >= committedSeq) return this.answer(done, { type: 'found', entries: [], through: after });
@@ -62,6 +52,23 @@ export class ChangeReads {
       this.tell(after, committed, read, done);
     });
     if (!isRead) this.answer(done, tooMany);
+  }
+
+  /** Returns the commit position, with a lease or a quorum: a deposed primary may lack acknowledged writes. */
+  private readEnd(replica: Replica, leader: Leader, done: ChangesDone): void {
+    const through = positionAt(replica, replica.log.commitSeq);
+    const found: ChangesOutcome = { type: 'found', entries: [], through };
+    if (!holds('watch-needs-quorum')) return this.answer(done, found);
+    const { readAt } = leader;
+    this.reads.answer(replica, leader, {
+      needSeq: 0,
+      round: confirmingRound(leader),
+      giveUpAt: this.context.now + this.context.limits.requestDeadlineMs,
+      answer: () => done(found),
+      refuse: (detail) => done(notApplied('noQuorum', detail)),
+    });
+    // For the periodic probes of an idle watch, one quorum round is cheaper than renewing a lease.
+    leader.readAt = readAt;
   }
 
   /** Any replica answers: what is committed never changes. */

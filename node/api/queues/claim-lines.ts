@@ -76,7 +76,7 @@ class ClaimLine implements WatchSink {
       isLast: false,
       timer: undefined,
     };
-    place.timer = setTimeout(() => this.timeIsUp(place), waiting.call.waitMs);
+    place.timer = setTimeout(() => this.askLast(place), waiting.call.waitMs);
     waiting.client.whenBarred(() => this.timeIsUp(place));
     if (this.places.length >= this.sweepAt) this.sweep();
     this.places.push(place);
@@ -102,7 +102,7 @@ class ClaimLine implements WatchSink {
   /** Another worker may hear more. */
   ended(): void {
     this.watch = null;
-    for (const place of [...this.places]) this.timeIsUp(place);
+    for (const place of [...this.places]) this.askLast(place);
   }
 
   /** Asks for the first in the line. */
@@ -122,7 +122,8 @@ class ClaimLine implements WatchSink {
     if (left > 0) this.hasMore = true;
   }
 
-  private ask(place: Place): void {
+  private ask(place: Place, isLast = false): void {
+    place.isLast ||= isLast;
     place.isAsking = true;
     place.askedAt = this.services.clock.now();
     place.ask((reply) => {
@@ -142,6 +143,12 @@ class ClaimLine implements WatchSink {
     const partitions = [partitionOf(this.queue, ring.partitionCount)];
     this.watch = this.services.store.watch({ watched, partitions, since: null }, this);
     this.watch.start();
+  }
+
+  /** Claims once more, because a silent watch does not prove that the queue is empty. */
+  private askLast(place: Place): void {
+    if (!place.isAsking && !place.client.isGone) this.ask(place, true);
+    else this.timeIsUp(place);
   }
 
   private timeIsUp(place: Place): void {

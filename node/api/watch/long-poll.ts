@@ -13,6 +13,8 @@ import { changeRow } from './event-text.js';
 
 /** So long a question that does not wait for changes waits for replicas. */
 const patienceMs = 5_000;
+/** A poll that waits at least this long is covered by the background confirmations of the feed. */
+const lazyWaitMsMin = 5_000;
 const gatheredBytesMax = 1024 * 1024;
 
 export class LongPoll implements WatchSink {
@@ -28,12 +30,19 @@ export class LongPoll implements WatchSink {
     private readonly waitMs: number,
   ) {
     const { store, call, partitions, since } = options;
-    this.watch = store.watch({ watched: call.watched, partitions, since }, this);
-    this.timer = setTimeout(() => this.end(), waitMs === 0 ? patienceMs : waitMs);
+    const confirmsLazily = since !== null && waitMs >= lazyWaitMsMin;
+    this.watch = store.watch({ watched: call.watched, partitions, since, confirmsLazily }, this);
+    this.timer = setTimeout(() => this.timeOut(), waitMs === 0 ? patienceMs : waitMs);
   }
 
   start(): void {
     this.watch.start();
+  }
+
+  /** An empty result is a read: it requires a confirmation by the primaries. */
+  private timeOut(): void {
+    if (this.gathered.length > 0 || this.watch.isConfirmed()) this.end();
+    else this.ended();
   }
 
   /** With what there is by now. */

@@ -57,11 +57,11 @@ export class PatientAsking implements WatchSink {
   }
 
   gone(): void {
-    this.end();
+    this.askLast();
   }
 
   ended(): void {
-    this.end();
+    this.askLast();
   }
 
   private ask(): void {
@@ -85,7 +85,7 @@ export class PatientAsking implements WatchSink {
     const { key, waitMs } = this.request;
     const watched = [{ text: keyText(key), isPrefix: false }];
     const partitions = [partitionOf(key, ring.partitionCount)];
-    this.timer = setTimeout(() => this.end(), waitMs);
+    this.timer = setTimeout(() => this.askLast(), waitMs);
     this.watch = store.watch({ watched, partitions, since: null }, this);
     this.watch.start();
   }
@@ -96,6 +96,12 @@ export class PatientAsking implements WatchSink {
     if (this.reply === null || this.isOver) return;
     if (this.client.isGone) this.finish(this.reply);
     else this.ask();
+  }
+
+  /** Repeats the request once more, because a silent watch does not prove that the key is unchanged. */
+  private askLast(): void {
+    this.isLast = true;
+    this.wake();
   }
 
   /** There is nothing more to wait for. */

@@ -138,6 +138,7 @@ it('any exception in a watch of the store terminates the process', async () => {
   const watch = {
     start: () => undefined,
     resume: () => undefined,
+    isConfirmed: () => true,
     stop: () => undefined,
     positions: () => new Map(),
   };

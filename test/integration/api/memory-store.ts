@@ -104,6 +104,7 @@ export class MemoryStore implements Store {
       start: () => undefined,
       resume: () => void (watch.resumed += 1),
       positions: () => this.positions,
+      isConfirmed: () => this.refusal === null,
       stop: () => void (watch.isStopped = true),
     };
   }

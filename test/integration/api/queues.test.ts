@@ -236,6 +236,16 @@ describe('a claim that waits', () => {
     expect((await reply).status).toBe(204);
   });
 
+  it('fails instead of reporting an empty queue when the worker has lost its quorum', async () => {
+    const reply = ask(waiting);
+    const { sink } = await watching();
+    api.store.refusal = 'noQuorum';
+    sink.ended();
+    const { status } = await reply;
+    api.store.refusal = null;
+    expect(status).toBe(503);
+  });
+
   it('takes no job for a client that has left', async () => {
     const socket = connect(api.port, '127.0.0.1');
     socket.write('POST /v1/claim?prefix={jobs}/&wait=60 HTTP/1.1\r\nHost: localhost\r\n\r\n');

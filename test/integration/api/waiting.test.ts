@@ -53,6 +53,17 @@ describe('a read that waits', () => {
     expect((await reply).status).toBe(200);
   });
 
+  it('fails instead of repeating a stale response when the worker has lost its quorum', async () => {
+    const replies = [api.fetch('/v1/kv/never?wait=60'), api.fetch('/v1/kv/never?wait=1')];
+    while (api.store.watches.length < 2) await new Promise((resolve) => setTimeout(resolve, 2));
+    api.store.refusal = 'noQuorum';
+    await replies[1];
+    for (const { sink } of api.store.watches) sink.ended();
+    const statuses = (await Promise.all(replies)).map(({ status }) => status);
+    api.store.refusal = null;
+    expect(statuses).toEqual([503, 503]);
+  });
+
   it('ends with the answer that it has when its time is up, or this worker can watch no more', async () => {
     expect((await api.fetch('/v1/kv/never?wait=1')).status).toBe(404);
     api.store.watches.length = 0;

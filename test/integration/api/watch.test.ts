@@ -195,6 +195,14 @@ describe('a long poll', () => {
     expect(await json(await atOnce)).toMatchObject({ changes: [], cursor: expect.any(String) });
   });
 
+  it('fails instead of reporting no changes when the primaries have not confirmed', async () => {
+    const cursor = formatCursor('test', 1, new Map([[0, { epoch: 3, seq: 1 }]]));
+    api.store.refusal = 'noQuorum';
+    const { status } = await api.fetch(`/v1/watch?prefix=a&wait=1&since=${cursor}`);
+    api.store.refusal = null;
+    expect(status).toBe(503);
+  });
+
   it('tells all that is behind its cursor in one answer', async () => {
     const cursor = formatCursor('test', 1, new Map([[0, { epoch: 3, seq: 1 }]]));
     const asked = api.fetch(`/v1/watch?prefix=a&wait=20&since=${cursor}`);

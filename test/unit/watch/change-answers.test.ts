@@ -30,3 +30,19 @@ it('an answer fits a message, however much was missed, and all is told in the en
   }
   expect([...seqs.values()]).not.toContain(0);
 });
+
+it('does not withhold the positions of healthy partitions while another partition has no quorum', () => {
+  const readChanges = (partition: number, _epoch: number, _read: ChangesRead, done: unknown) => {
+    const outcome: ChangesOutcome = { type: 'found', entries: [], through: { epoch: 1, seq: 1 } };
+    if (partition === 1) (done as (outcome: ChangesOutcome) => void)(outcome);
+  };
+  const local = { readChanges, awaitCommit: () => undefined } as unknown as LocalReplicas;
+  let now = 0;
+  const answers = new ChangeAnswers(local, { now: () => now, wall: () => 0 }, () => undefined);
+  const partitions = [0, 1].map((partition) => ({ partition, epoch: 1, after: null }));
+  const received: ChangesPart[] = [];
+  answers.answer({ partitions, bytesMax: 1, waitMs: 2_000 }, (parts) => received.push(...parts));
+  now = 1_000;
+  answers.tick();
+  expect(received).toMatchObject([{ partition: 1, state: 'found' }]);
+});

@@ -41,15 +41,20 @@ class AskedFeed {
   }
 }
 
-it('answers to questions from before it began anew leave nothing out', () => {
+it('ignores a superseded response that would leave a gap', () => {
   const feed = new AskedFeed();
-  for (const position of [at(5), at(20), null]) feed.begin(position);
-  const [first, second, third] = feed.asked;
-  first?.answer(8);
-  // What came between 8 and 20 was told to nobody yet.
-  second?.answer(22);
-  third?.answer(25);
+  for (const position of [at(20), at(5)]) feed.begin(position);
+  const [first, second] = feed.asked;
+  first?.answer(22);
+  second?.answer(8);
   feed.turn();
   expect(feed.told).toEqual([8]);
   expect(feed.asked.at(-1)?.after).toEqual(at(8));
+});
+
+it('takes its initial position only from a request that was sent after it was started', () => {
+  const feed = new AskedFeed();
+  for (const position of [at(5), null, null]) feed.begin(position);
+  for (const [index, request] of feed.asked.entries()) request.answer(10 + index);
+  expect(feed.told).toEqual([12]);
 });

@@ -15,6 +15,7 @@ export class OneWorker {
   now = 0;
   /** Number of times that a feed was started without a position. */
   feedStarts = 0;
+  entriesRead = 0;
   readonly hub: WatchHub;
   private readonly deferred: (() => void)[] = [];
   private readonly waiting: (() => void)[] = [];
@@ -43,6 +44,7 @@ export class OneWorker {
     if (after === null) this.feedStarts += 1;
     if (after !== null && after.epoch < through.epoch) return { type: 'gone' };
     const entries = this.logs[partition]?.filter(({ seq }) => after !== null && seq > after.seq) ?? [];
+    this.entriesRead += entries.length;
     return { type: 'found', entries, through };
   }
 

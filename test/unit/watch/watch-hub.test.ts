@@ -66,7 +66,7 @@ it('one who polls goes on with the feed that is there, which ends once nobody co
   const worker = new OneWorker();
   const sink = { changes: () => true, live: () => true, ended: () => undefined, gone: () => undefined };
   const poll = () => {
-    const watch = worker.hub.watch(request, sink);
+    const watch = worker.hub.watch({ ...request, confirmsLazily: true }, sink);
     watch.start();
     worker.turns(5);
     watch.stop();
@@ -77,6 +77,23 @@ it('one who polls goes on with the feed that is there, which ends once nobody co
   worker.hub.tick();
   poll();
   expect(worker.feedStarts).toBe(2);
+});
+
+it('stops reading the log while a backlog is waiting for delivery', () => {
+  const worker = new OneWorker();
+  let delivered = 0;
+  const changes = (batch: readonly unknown[]) => (delivered += batch.length) > 0;
+  const sink = { changes, live: () => true, ended: () => undefined, gone: () => undefined };
+  const [watchers, writes] = [100, 20];
+  for (let count = 0; count < watchers; count += 1) worker.hub.watch(request, sink).start();
+  worker.turns(5);
+  for (let count = 0; count < writes; count += 1) {
+    worker.write('a', 1024 * 1024);
+    worker.turns(2);
+  }
+  expect(worker.entriesRead).toBeLessThan(8);
+  worker.turns(1_000);
+  expect(delivered).toBe(watchers * writes);
 });
 
 it.each([
