@@ -1,39 +1,49 @@
 /**
- * A folder that has a file for each key under a prefix, and nothing else. Each file is replaced as a whole:
- * whoever reads it never sees half a value. Only a folder that was empty, or filled by this, is taken, since
- * what is in no key is deleted there.
+ * The directory of `kvorum watch --into`: one file per key under a prefix, and nothing else.
+ *
+ * Files are replaced atomically. Files without a key are deleted, so the directory must be empty or have been
+ * created by an earlier watch of the same prefix.
+ *
+ * The keys `a` and `a/b` cannot both be files. The directory takes precedence: the value of `a` is kept in
+ * memory and written once nothing is left under `a/`. The contents therefore do not depend on the order of events.
  */
-import { mkdir, readdir, readFile, rename, rm, rmdir, writeFile } from 'node:fs/promises';
+import { lstat, mkdir, readdir, readFile, rename, rm, rmdir, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import type { Change } from '../client/index.js';
 import { UsageError } from './exit-codes.js';
 import { say } from './output.js';
 
-/** Says whose folder it is. */
-const markName = '.kvorum-watch';
-const newName = '.kvorum-new';
+/** Contains the prefix that the directory belongs to. */
+const markerName = '.kvorum-watch';
+const temporaryName = '.kvorum-new';
 const nameBytesMax = 255;
+/** With any other prefix, such as `cfg`, the keys `cfg/a` and `cfga` would compete for one file. */
+const endsWithSeparator = /(^|[/:._=-])$/;
 
 export class KeptFolder {
-  /** Told since the watch began to tell what is there; null once all is told. */
-  private told: Set<string> | null = new Set();
+  /** The names in the listing that is in progress; null after `live`. */
+  private listed: Set<string> | null = new Set();
+  /** The values of keys whose name is taken by a directory. */
+  private readonly shadowed = new Map<string, Uint8Array>();
 
   private constructor(
     private readonly folder: string,
     private readonly prefix: string,
   ) {}
 
-  /** Throws a `UsageError` if the folder has something else in it. */
+  /** @throws {@link UsageError} if the prefix is unsuitable or the directory contains other files. */
   static async open(folder: string, prefix: string): Promise<KeptFolder> {
+    if (!endsWithSeparator.test(prefix))
+      throw new UsageError(`--into requires a prefix that ends with one of / : . _ = -, such as ${prefix}/`);
     try {
       await mkdir(folder, { recursive: true });
       const names = await readdir(folder);
-      const mark = path.join(folder, markName);
+      const marker = path.join(folder, markerName);
       if (names.length > 0) {
-        const owner = names.includes(markName) ? await readFile(mark, 'utf8') : undefined;
+        const owner = names.includes(markerName) ? await readFile(marker, 'utf8') : undefined;
         if (owner !== prefix) throw new UsageError(`${folder} has other files in it, which would be deleted`);
       }
-      await writeFile(mark, prefix);
+      await writeFile(marker, prefix);
     } catch (error) {
       if (error instanceof UsageError) throw error;
       throw new UsageError(`${folder} cannot be used: ${(error as Error).message}`, { cause: error });
@@ -41,76 +51,110 @@ export class KeptFolder {
     return new KeptFolder(path.resolve(folder), prefix);
   }
 
+  /** Applies one event of a watch with `initial`. */
   async take(change: Change<Uint8Array>): Promise<void> {
-    if (change.type === 'reset') this.told = new Set();
-    if (change.type === 'live') await this.clean();
+    if (change.type === 'reset') {
+      this.listed = new Set();
+      this.shadowed.clear();
+    }
+    if (change.type === 'live') await this.removeUnlisted();
     if (change.type !== 'put' && change.type !== 'delete') return;
     const name = fileNameOf(change.key.slice(this.prefix.length));
     if (name === undefined) {
-      say(`${JSON.stringify(change.key)} cannot be the name of a file`);
+      say(`skipping key ${JSON.stringify(change.key)}: it is not a valid file name`);
     } else if (change.type === 'put') {
-      this.told?.add(name);
+      this.listed?.add(name);
       await this.write(name, change.value);
     } else {
+      this.shadowed.delete(name);
       await this.remove(name);
     }
   }
 
   private async write(name: string, value: Uint8Array): Promise<void> {
-    const file = path.join(this.folder, name);
-    const temporary = path.join(this.folder, newName);
-    await writeFile(temporary, value);
-    try {
-      await mkdir(path.dirname(file), { recursive: true });
-      await rename(temporary, file);
-    } catch (error) {
-      const { code = '' } = error as NodeJS.ErrnoException;
-      // A key `a` and a key `a/b`: the one is a file, and the other needs a folder.
-      if (!['EEXIST', 'ENOTDIR', 'EISDIR', 'ENOTEMPTY'].includes(code)) throw error;
-      await rm(temporary, { force: true });
-      say(`${JSON.stringify(this.prefix + name)} is left out: another key is in the way`);
+    if ((await this.kindOf(name)) === 'directory') return this.shadow(name, value);
+    for (const parent of parentsOf(name)) {
+      if ((await this.kindOf(parent)) !== 'file') continue;
+      const isCurrent = this.listed?.has(parent) ?? true;
+      if (isCurrent) this.shadow(parent, await readFile(this.pathOf(parent)));
+      await rm(this.pathOf(parent));
     }
+    await writeFile(this.pathOf(temporaryName), value);
+    await mkdir(path.dirname(this.pathOf(name)), { recursive: true });
+    await rename(this.pathOf(temporaryName), this.pathOf(name));
   }
 
-  /** With the folders that are empty then. */
+  private shadow(name: string, value: Uint8Array): void {
+    if (!this.shadowed.has(name))
+      say(`key ${JSON.stringify(this.prefix + name)} has no file while a directory has the same name`);
+    this.shadowed.set(name, value);
+  }
+
+  /** Removes a file and the directories that become empty, and writes a key that one of them was shadowing. */
   private async remove(name: string): Promise<void> {
-    await rm(path.join(this.folder, name), { force: true }).catch(ignoreFolder);
-    for (let above = path.dirname(name); above !== '.'; above = path.dirname(above)) {
-      try {
-        await rmdir(path.join(this.folder, above));
-      } catch {
-        return;
-      }
+    if ((await this.kindOf(name)) === 'file') await rm(this.pathOf(name));
+    for (const directory of [name, ...parentsOf(name)]) {
+      if ((await this.kindOf(directory)) !== 'directory') continue;
+      if (!(await removeIfEmpty(this.pathOf(directory)))) return;
+      const value = this.shadowed.get(directory);
+      this.shadowed.delete(directory);
+      if (value !== undefined) return this.write(directory, value);
     }
   }
 
-  /** What was deleted while nobody watched. */
-  private async clean(): Promise<void> {
-    const { told } = this;
-    this.told = null;
-    if (told === null) return;
-    const found = await readdir(this.folder, { recursive: true, withFileTypes: true });
-    for (const entry of found) {
-      const name = path.relative(this.folder, path.join(entry.parentPath, entry.name));
-      if (!entry.isDirectory() && !told.has(name) && name !== markName) await this.remove(name);
+  /** Removes the files of keys that were deleted while the directory was not being updated. */
+  private async removeUnlisted(): Promise<void> {
+    const { listed } = this;
+    this.listed = null;
+    if (listed === null) return;
+    for (const name of await readdir(this.folder, { recursive: true })) {
+      const isKept = name === markerName || (listed.has(name) && !this.shadowed.has(name));
+      if (!isKept) await this.remove(name);
     }
+  }
+
+  private async kindOf(name: string): Promise<'file' | 'directory' | 'absent'> {
+    try {
+      return (await lstat(this.pathOf(name))).isDirectory() ? 'directory' : 'file';
+    } catch (error) {
+      if (hasCode(error, 'ENOENT', 'ENOTDIR')) return 'absent';
+      throw error;
+    }
+  }
+
+  private pathOf(name: string): string {
+    return path.join(this.folder, name);
   }
 }
 
-/** Another key has a folder there. */
-function ignoreFolder(error: unknown): void {
-  const { code = '' } = error as NodeJS.ErrnoException;
-  if (!['ERR_FS_EISDIR', 'EISDIR', 'ENOTDIR', 'EPERM'].includes(code)) throw error;
+async function removeIfEmpty(directory: string): Promise<boolean> {
+  try {
+    await rmdir(directory);
+    return true;
+  } catch (error) {
+    if (hasCode(error, 'ENOTEMPTY', 'EEXIST')) return false;
+    throw error;
+  }
 }
 
-/** Undefined if there is none: nothing gets out of the folder. */
+function hasCode(error: unknown, ...codes: string[]): boolean {
+  return codes.includes((error as NodeJS.ErrnoException).code ?? '');
+}
+
+/** Returns the parent directories of a relative path, innermost first. */
+function parentsOf(name: string): string[] {
+  const parent = path.dirname(name);
+  return parent === '.' ? [] : [parent, ...parentsOf(parent)];
+}
+
+/** Returns the relative path for a key, or undefined if it has none that stays inside the directory. */
 function fileNameOf(key: string): string | undefined {
   const parts = key.split('/');
-  const isFit = parts.every(
+  const isValid = parts.every(
     (part) =>
-      !['', '.', '..', markName, newName].includes(part) &&
+      !['', '.', '..', markerName, temporaryName].includes(part) &&
       !part.includes('\\') &&
       Buffer.byteLength(part) <= nameBytesMax,
   );
-  return isFit ? parts.join(path.sep) : undefined;
+  return isValid ? parts.join(path.sep) : undefined;
 }

@@ -47,7 +47,7 @@ async function tell(change: Change<Uint8Array>, output: StoreOptions['output']):
   }
   if (change.type === 'put') return writeData(`put ${change.key} ${shown(change.value)}\n`);
   if (change.type === 'delete') return writeData(`${change.expired ? 'expire' : 'delete'} ${change.key}\n`);
-  if (change.type === 'reset') say('some changes are lost; what is there comes anew');
+  if (change.type === 'reset') say('the change history was compacted; listing all keys again');
 }
 
 /** On one line, and not all of it. */
