@@ -2,7 +2,7 @@
 import { performRows } from './batch-rows.js';
 import type { OperationRow } from './batch-rows.js';
 import type { Collection } from './collection.js';
-import { InvalidRequestError } from './errors.js';
+import { InvalidRequestError, InvalidValueError } from './errors.js';
 import { rowOf, storeOf, valueIn } from './json-call.js';
 import type { StoreCollection } from './store-collection.js';
 import type { CallOptions } from './transport.js';
@@ -40,15 +40,31 @@ export async function batch<Value>(
   const store = storeOf(collection);
   const rows: OperationRow[] = [];
   for (const operation of operations) rows.push(await rowFor(store, operation));
+  try {
+    return await resultsOf(store, operations, rows, limits);
+  } catch (error) {
+    if (!(error instanceof InvalidValueError) || operations.every(({ op }) => op === 'get')) throw error;
+    const { message, code, key, cause } = error;
+    const facts = { code, key, cause, applied: 'unknown' } as const;
+    throw new InvalidValueError(`${message}. Writes of this batch may have been applied.`, facts);
+  }
+}
+
+async function resultsOf<Value>(
+  store: StoreCollection<Value>,
+  operations: readonly BatchOperation<Value>[],
+  rows: readonly OperationRow[],
+  limits: CallOptions,
+): Promise<BatchResult<Value>[]> {
   const results: BatchResult<Value>[] = [];
   for await (const { status, version, ...row } of performRows(store, rows, limits)) {
     const { op, key } = operations[results.length] ?? { op: 'get', key: '' };
     if (status < done) {
-      const value = op === 'get' ? { value: await valueIn(store, row) } : {};
+      const value = op === 'get' ? { value: await valueIn(store, { ...row, key: store.prefix + key }) } : {};
       results.push({ type: 'done', key, ...value, version: version ?? '' });
     } else if (status === tooLarge) {
       // The values before it fill the answer.
-      const entry = await collection.get(key, limits);
+      const entry = await store.get(key, limits);
       results.push(entry === undefined ? { type: 'absent', key } : { type: 'done', ...entry });
     } else {
       results.push(status === absent ? { type: 'absent', key } : { type: 'conflict', key, version });

@@ -56,6 +56,13 @@ export class InvalidRequestError extends KvorumError {
 /** A value that the codec cannot write, or a stored one that it cannot read. */
 export class InvalidValueError extends KvorumError {
   override name = 'InvalidValueError';
+  /** The key, relative to its collection, if a stored value could not be decoded. */
+  readonly key: string | undefined;
+
+  constructor(message: string, facts: ErrorFacts & { key?: string | undefined }) {
+    super(message, facts);
+    this.key = facts.key;
+  }
 }
 
 /** The store cannot do it now, and certainly nothing was applied, now or later. */

@@ -42,5 +42,5 @@ export type { Token } from './token-source.js';
 export { transaction } from './transaction.js';
 export type { Transaction } from './transaction.js';
 export type { CallOptions } from './transport.js';
-export { watch } from './watch.js';
-export type { Change, WatchOptions } from './watch.js';
+export { watch, watchKeys } from './watch.js';
+export type { Change, KeyChange, Watch, WatchKeysOptions, WatchOptions } from './watch.js';

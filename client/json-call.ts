@@ -113,9 +113,12 @@ export async function rowOf<Value>(
   return typeof encoded === 'string' ? { value: encoded, type } : { base64: base64Of(encoded), type };
 }
 
-export function valueIn<Value>(
-  store: StoreCollection<Value>,
-  { value, base64 = '' }: Pick<Row, 'value' | 'base64'>,
-): Promise<Value> {
-  return store.decoded(value === undefined ? bytesOfBase64(base64) : new TextEncoder().encode(value));
+/** Decodes the value of a row. `key`, which includes the collection's prefix, is used in errors. */
+export function valueIn<Value>(store: StoreCollection<Value>, row: Partial<Row>): Promise<Value> {
+  return store.decoded(bytesIn(row), row.key?.slice(store.prefix.length));
+}
+
+/** Returns the stored bytes of a row. */
+export function bytesIn({ value, base64 = '' }: Partial<Row>): Uint8Array {
+  return value === undefined ? bytesOfBase64(base64) : new TextEncoder().encode(value);
 }

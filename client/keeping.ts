@@ -5,7 +5,7 @@
 import type { Collection } from './collection.js';
 import { ConflictError, LockLostError } from './errors.js';
 import { afterFailure, heldSince, leftMs, untilLookMs } from './holding.js';
-import type { Clocks } from './holding.js';
+import type { Clocks, Holding } from './holding.js';
 import type { Lock } from './lock.js';
 import { renew } from './renewal.js';
 import { pause } from './time-limit.js';
@@ -29,6 +29,8 @@ interface Kept extends Held {
 interface Keeping extends Kept {
   ending: AbortController;
   isDone: AbortSignal;
+  /** Replaced after each renewal. */
+  holding: Holding;
 }
 
 export function clocksNow(): Clocks {
@@ -47,10 +49,20 @@ export async function whileHeld<Result>(
   signal?.addEventListener('abort', pass);
   if (signal?.aborted === true) pass();
   const isDone = new AbortController();
-  const keeping = keep({ ...kept, ending, isDone: isDone.signal }, giveBack);
+  const state = { ...kept, ending, isDone: isDone.signal, holding: heldSince(kept.since, kept.ttlMs) };
+  const keeping = keep(state, giveBack);
+  const lock = {
+    // Synchronous work blocks the timers, so each access checks the clock.
+    get signal() {
+      if (!isDone.signal.aborted && leftMs(state.holding, clocksNow()) === 0) lose(state);
+      return ending.signal;
+    },
+    token,
+  };
   try {
-    const result = await work({ signal: ending.signal, token });
-    ending.signal.throwIfAborted();
+    lock.signal.throwIfAborted();
+    const result = await work(lock);
+    lock.signal.throwIfAborted();
     return result;
   } finally {
     isDone.abort();
@@ -59,32 +71,29 @@ export async function whileHeld<Result>(
   }
 }
 
-/** Never throws. */
-async function keep(
-  { locks, key, what, ttlMs, ending, isDone, token, since }: Keeping,
-  giveBack: (leftMs: number) => Promise<unknown>,
-): Promise<void> {
-  let holding = heldSince(since, ttlMs);
-  const lose = (cause?: unknown) => {
-    const facts = { code: 'lock-lost', applied: 'nothing', cause } as const;
-    ending.abort(new LockLostError(`${what} is lost`, facts));
-  };
-  const left = () => leftMs(holding, clocksNow());
+function lose({ ending, what }: Keeping, cause?: unknown): void {
+  ending.abort(new LockLostError(`${what} is lost`, { code: 'lock-lost', applied: 'nothing', cause }));
+}
+
+/** Renews the TTL until the work is done, then calls `giveBack`. Never throws. */
+async function keep(state: Keeping, giveBack: (leftMs: number) => Promise<unknown>): Promise<void> {
+  const { locks, key, ttlMs, ending, isDone, token } = state;
+  const left = () => leftMs(state.holding, clocksNow());
   let timer: ReturnType<typeof setTimeout> | undefined;
   const look = () => {
-    const waitMs = untilLookMs(holding, clocksNow());
+    const waitMs = untilLookMs(state.holding, clocksNow());
     if (waitMs > 0) timer = setTimeout(look, waitMs);
-    else lose();
+    else lose(state);
   };
   look();
-  while (!ending.signal.aborted && (await lasts(holding.renewAtMs - performance.now(), isDone))) {
+  while (!ending.signal.aborted && (await lasts(state.holding.renewAtMs - performance.now(), isDone))) {
     const sentAt = clocksNow();
     try {
       await renew(locks, key, ttlMs / 1_000, { ifMatch: token, signal: isDone, timeoutMs: left() });
-      holding = heldSince(sentAt, ttlMs);
+      state.holding = heldSince(sentAt, ttlMs);
     } catch (error) {
-      if (error instanceof ConflictError) lose(error);
-      holding = afterFailure(holding, clocksNow());
+      if (error instanceof ConflictError) lose(state, error);
+      state.holding = afterFailure(state.holding, clocksNow());
     }
   }
   // The work may go on for a while after it was told to end.

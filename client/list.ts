@@ -1,18 +1,28 @@
 /** `list`, `listKeys` and `count`: what a collection holds, a page after the other. */
 import type { Collection, Entry } from './collection.js';
+import { InvalidValueError } from './errors.js';
 import { ask, storeOf, targetOf, valueIn } from './json-call.js';
 import type { Row } from './json-call.js';
 import type { CallOptions } from './transport.js';
 
 /** The limits of time are those of each page. */
-export interface ListOptions extends CallOptions {
+interface RangeOptions extends CallOptions {
   /** Only keys that begin so. They are told whole. */
   prefix?: string | undefined;
   /** From the last to the first. */
   reverse?: boolean | undefined;
+  /** Starts after this key, to resume an earlier listing. */
+  after?: string | undefined;
+  /** Maximum number of keys per request, from 1 to 1000. All pages are fetched as the iteration proceeds. */
+  pageSize?: number | undefined;
 }
 
-export interface ListKeysOptions extends ListOptions {
+export interface ListOptions extends RangeOptions {
+  /** Receives the error for each value that the codec rejects, and skips the key. By default it is thrown. */
+  onInvalid?: ((error: InvalidValueError) => void) | undefined;
+}
+
+export interface ListKeysOptions extends RangeOptions {
   /** Keys that have this behind the prefix are told as one, as `/` makes folders. */
   delimiter?: string | undefined;
 }
@@ -39,12 +49,20 @@ interface Page {
  */
 export async function* list<Value>(
   collection: Collection<Value>,
-  options: ListOptions = {},
+  { onInvalid, ...options }: ListOptions = {},
 ): AsyncGenerator<Entry<Value>, void, undefined> {
   const store = storeOf(collection);
   for await (const row of rowsOf(collection, { ...options, values: 'true' })) {
     const { version = '' } = row;
-    yield { key: row.key.slice(store.prefix.length), value: await valueIn(store, row), version };
+    let value: Value;
+    try {
+      value = await valueIn(store, row);
+    } catch (error) {
+      if (onInvalid === undefined || !(error instanceof InvalidValueError)) throw error;
+      onInvalid(error);
+      continue;
+    }
+    yield { key: row.key.slice(store.prefix.length), value, version };
   }
 }
 
@@ -62,7 +80,7 @@ export async function* listKeys(
 /** How many keys there are. */
 export async function count(
   collection: Collection<unknown>,
-  { prefix = '', signal, timeoutMs }: Omit<ListOptions, 'reverse'> = {},
+  { prefix = '', signal, timeoutMs }: CallOptions & Pick<RangeOptions, 'prefix'> = {},
 ): Promise<number> {
   const store = storeOf(collection);
   const target = targetOf('/v1/keys', { prefix: store.prefix + prefix, count: 'true' });
@@ -76,6 +94,8 @@ export async function* rowsOf(
   {
     prefix = '',
     reverse = false,
+    after: start,
+    pageSize,
     delimiter,
     values,
     signal,
@@ -83,10 +103,10 @@ export async function* rowsOf(
   }: ListKeysOptions & { values?: string },
 ): AsyncGenerator<ListedRow, void, undefined> {
   const store = storeOf(collection);
-  let after: string | undefined;
+  let after = start === undefined ? undefined : store.prefix + start;
   do {
     const range = { prefix: store.prefix + prefix, reverse: String(reverse) };
-    const target = targetOf('/v1/keys', { ...range, delimiter, values, after });
+    const target = targetOf('/v1/keys', { ...range, delimiter, values, after, limit: pageSize?.toString() });
     const page = await ask<Page>(store, { method: 'GET', target, field: 'keys', signal, timeoutMs });
     yield* page.keys;
     ({ after } = page);

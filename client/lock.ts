@@ -3,6 +3,7 @@
  * while the work goes on. A machine may sleep while it believes that it holds a lock: where that would do
  * harm, `token` goes with what is written, and whoever takes it refuses an older one.
  */
+import { acquire } from './acquire.js';
 import { text } from './codecs.js';
 import type { Collection } from './collection.js';
 import {
@@ -30,7 +31,10 @@ export interface LockOptions {
 }
 
 export interface Lock {
-  /** Aborts before another can have the lock. */
+  /**
+   * Aborts before another client can acquire the lock. Reading this property checks the clock, so synchronous
+   * work can call `lock.signal.throwIfAborted()` between its steps.
+   */
   readonly signal: AbortSignal;
   /** The version of the key: each holder's is greater than that of the one before. */
   readonly token: string;
@@ -71,7 +75,11 @@ async function take(locks: Collection<string>, key: string, options: LockOptions
   for (;;) {
     const since = clocksNow();
     try {
-      const { version } = await locks.put(key, holder, { ttl, ifAbsent: true, signal });
+      const { version } = await acquire(
+        signal,
+        (inner) => locks.put(key, holder, { ttl, ifAbsent: true, signal: inner }),
+        (taken, limits) => locks.delete(key, { ...limits, ifMatch: taken.version }),
+      );
       return { token: version, since };
     } catch (error) {
       if (!mayPass(error)) throw error;

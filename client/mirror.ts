@@ -1,84 +1,88 @@
-/** `mirror`: a collection in memory, which stays up to date by itself. */
+/** `mirror`: an in-memory copy of a collection that is kept up to date by a watch. */
 import type { Collection } from './collection.js';
+import type { InvalidValueError } from './errors.js';
 import { pause } from './time-limit.js';
 import { watch } from './watch.js';
 
 export interface MirrorOptions {
-  /** Ends it: what it has stays as it is. */
+  /** Stops the updates. The mirror keeps its contents. */
   signal?: AbortSignal | undefined;
-  /** How long the store may be out of reach before `failure` says so: a minute unless said otherwise. */
+  /**
+   * How long the cluster may be unreachable before `failure` is set, in milliseconds.
+   *
+   * @defaultValue 60000
+   */
   timeoutMs?: number | undefined;
 }
 
 export interface Mirror<Value> extends ReadonlyMap<string, Value> {
-  /** Why it is not up to date now; undefined if it is, a moment behind the store. */
+  /** The error that currently prevents updates; undefined while the mirror follows the cluster. */
   readonly failure: unknown;
+  /** The keys whose current value the codec rejects. They are absent from the mirror itself. */
+  readonly invalid: ReadonlyMap<string, InvalidValueError>;
 }
 
-const againMs = 1_000;
+const restartDelayMs = 1_000;
 
-/** Takes changes; those who read get a map that they cannot change. */
 class MirrorMap<Value> extends Map<string, Value> implements Mirror<Value> {
   failure: unknown = undefined;
-  /** It has been, and so has something to show. */
-  isWhole = false;
+  invalid = new Map<string, InvalidValueError>();
+  /** True once the first listing has completed. */
+  isLoaded = false;
 }
 
 /**
- * Resolves once all is there, and follows the store from then on. A program that is to end by itself stops it
- * by its signal.
+ * Loads a collection into a map and keeps it up to date. Abort `signal` to let the process exit.
  *
- *     const flags = await mirror(kv.collection('flags/', json<Flag>()));
- *     if (flags.get('dark-mode')?.isOn) …
+ * @returns The mirror, once it contains all existing keys.
+ * @throws {@link KvorumError} if the first load fails. Later errors are retried and reported in `failure`.
+ * @example
+ * const flags = await mirror(kv.collection('flags/', json<Flag>()));
+ * if (flags.get('dark-mode')?.isOn) enableDarkMode();
  */
-export async function mirror<Value>(
+export function mirror<Value>(
   collection: Collection<Value>,
   options: MirrorOptions = {},
 ): Promise<Mirror<Value>> {
   const map = new MirrorMap<Value>();
-  await fillOnce(map, collection, options);
-  return map;
-}
-
-/** Resolves once all is there, and goes on. Rejects if that comes to nothing, and then it is over. */
-function fillOnce<Value>(
-  map: MirrorMap<Value>,
-  collection: Collection<Value>,
-  options: MirrorOptions,
-): Promise<void> {
   return new Promise((resolve, reject) => {
+    const loaded = () => resolve(map);
     const run = async () => {
-      do {
-        await fill(map, collection, options, resolve).catch((error: unknown) => (map.failure = error));
-        if (map.isWhole) await pause(againMs, options.signal);
-      } while (map.isWhole);
-      throw map.failure;
+      for (;;) {
+        await follow(map, collection, options, loaded).catch((error: unknown) => (map.failure = error));
+        if (!map.isLoaded) throw map.failure;
+        await pause(restartDelayMs, options.signal);
+      }
     };
-    // Once it is there this changes nothing: `failure` has said it.
+    // After the first load this has no effect, and `failure` holds the error.
     run().catch(reject);
   });
 }
 
-/** Readers see the old state until the new one is whole. */
-async function fill<Value>(
+/** Applies a watch to `map`. During a listing, readers see the previous state until the new one is complete. */
+async function follow<Value>(
   map: MirrorMap<Value>,
   collection: Collection<Value>,
   options: MirrorOptions,
-  done: () => void,
+  loaded: () => void,
 ): Promise<void> {
-  let found: Map<string, Value> | undefined = new Map<string, Value>();
+  let target = new MirrorMap<Value>();
   for await (const change of watch(collection, { ...options, initial: true })) {
-    const target: Map<string, Value> = found ?? map;
-    if (change.type === 'put') target.set(change.key, change.value);
-    else if (change.type === 'delete') target.delete(change.key);
-    else if (change.type === 'reset') found = new Map<string, Value>();
-    else if (found !== undefined) {
-      for (const key of map.keys()) if (!found.has(key)) map.delete(key);
-      for (const [key, value] of found) map.set(key, value);
-      found = undefined;
+    if (change.type === 'reset') {
+      target = new MirrorMap();
+    } else if (change.type === 'live') {
+      for (const key of map.keys()) if (!target.has(key)) map.delete(key);
+      for (const [key, value] of target) map.set(key, value);
+      map.invalid = target.invalid;
       map.failure = undefined;
-      map.isWhole = true;
-      done();
+      map.isLoaded = true;
+      target = map;
+      loaded();
+    } else {
+      if (change.type === 'put') target.set(change.key, change.value);
+      else target.delete(change.key);
+      if (change.type === 'invalid') target.invalid.set(change.key, change.error);
+      else target.invalid.delete(change.key);
     }
   }
 }

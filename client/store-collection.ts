@@ -29,7 +29,7 @@ export class StoreCollection<Value> implements Collection<Value> {
     // A session has not seen anything new by it.
     const { status, version = '', body } = await (isPast ? this.transport : this).send(call);
     if (status === 404) return undefined;
-    return { key, value: await this.decoded(body), version };
+    return { key, value: await this.decoded(body, key), version };
   }
 
   async put(key: string, value: Value, options: PutOptions = {}): Promise<Receipt> {
@@ -139,8 +139,15 @@ export class StoreCollection<Value> implements Collection<Value> {
     throw new InvalidRequestError('A key is text', notSent('malformed-key'));
   }
 
-  decoded(bytes: Uint8Array): Promise<Value> {
-    return coded(() => this.codec.decode(bytes));
+  /** @throws {@link InvalidValueError} that names `key` if the codec rejects the bytes. */
+  async decoded(bytes: Uint8Array, key?: string): Promise<Value> {
+    try {
+      return await this.codec.decode(bytes);
+    } catch (cause) {
+      const name = key === undefined ? '' : ` of key ${JSON.stringify(this.prefix + key)}`;
+      const message = `Cannot decode the value${name}: ${cause instanceof Error ? cause.message : String(cause)}`;
+      throw new InvalidValueError(message, { ...notSent('invalid-value'), cause, key });
+    }
   }
 
   encoded(value: Value): Promise<string | Uint8Array> {

@@ -1,7 +1,8 @@
 /** `transaction`: reads and writes of keys with one `{tag}`, as if nobody else did anything meanwhile. */
+import { bytes } from './codecs.js';
 import type { Collection, Entry } from './collection.js';
 import { ConflictError, InvalidRequestError } from './errors.js';
-import { ask, askToWrite, rowOf, storeOf, valueIn } from './json-call.js';
+import { ask, askToWrite, bytesIn, rowOf, storeOf } from './json-call.js';
 import type { Row } from './json-call.js';
 import type { StoreCollection } from './store-collection.js';
 import { pause } from './time-limit.js';
@@ -35,11 +36,13 @@ interface Answer {
 }
 
 const target = '/v1/txn';
+const readCall = { method: 'POST', isRead: true, target, field: 'rows' } as const;
 const conflictPauseMs = 20;
 
 /**
  * Runs `work`, and then writes all that it asked for, or nothing. If what it has read has changed meanwhile,
- * it runs once more, so it does nothing but this. Resolves to what it returned.
+ * it runs once more, so it does nothing but this. Resolves to what it returned. An error thrown by `work` is
+ * rethrown only if its reads were consistent with each other; otherwise `work` runs again.
  *
  *     await transaction(kv, async (t) => {
  *       if ((await t.get('{order-7}:state'))?.value !== 'open') return;
@@ -54,43 +57,57 @@ export async function transaction<Value, Result>(
   const store = storeOf(collection);
   const remainingMs = timeLeft(timeoutMs ?? store.transport.options.timeoutMs, false);
   const limits = () => ({ signal, timeoutMs: Math.max(0, remainingMs()) });
-  let known: Reads<Value> = new Map();
+  let known: Reads = new Map();
   for (;;) {
     const attempt = new Attempt(store, known, limits);
-    const result = await work(attempt);
+    let outcome: { result: Result } | { error: unknown };
     try {
-      await attempt.commit();
-      return result;
+      outcome = { result: await work(attempt) };
+    } catch (error) {
+      outcome = { error };
+    }
+    try {
+      await ('result' in outcome ? attempt.commit() : attempt.validateReads());
     } catch (error) {
       const pauseMs = Math.random() * conflictPauseMs;
       if (!(error instanceof ConflictError) || pauseMs >= remainingMs()) throw error;
       await pause(pauseMs, signal);
       // All at once, so that the next run sees them as they were together.
       known = await readAll(store, attempt.reads, limits());
+      continue;
     }
+    if ('error' in outcome) throw outcome.error;
+    return outcome.result;
   }
 }
 
-type Reads<Value> = Map<string, Promise<Entry<Value> | undefined>>;
+/** Values stay encoded until `work` asks for them, so that a version is known even if its value is invalid. */
+type Reads = Map<string, Promise<Entry<Uint8Array> | undefined>>;
 
 class Attempt<Value> implements Transaction<Value> {
-  readonly reads: Reads<Value> = new Map();
+  readonly reads: Reads = new Map();
   private readonly writes = new Map<string, Write<Value>>();
 
   constructor(
     private readonly store: StoreCollection<Value>,
-    private readonly known: Reads<Value>,
+    private readonly known: Reads,
     private readonly limits: () => CallOptions,
   ) {}
 
   get(key: string): Promise<Entry<Value> | undefined> {
     if (this.writes.has(key)) throw invalid(`${JSON.stringify(key)} is read after it was written`);
-    let read = this.reads.get(key);
-    read ??= this.known.get(key) ?? this.store.get(key, { ...this.limits(), consistency: 'linearizable' });
+    const { store } = this;
+    const read =
+      this.reads.get(key) ??
+      this.known.get(key) ??
+      store.collection('', bytes).get(key, { ...this.limits(), consistency: 'linearizable' });
     this.reads.set(key, read);
-    // Who does not wait for it hears of a failure at the end.
-    read.catch(() => undefined);
-    return read;
+    const entry = read.then(
+      async (found) => found && { ...found, value: await store.decoded(found.value, key) },
+    );
+    // `work` may await it later or never. A failed read is reported by `commit` in any case.
+    entry.catch(() => undefined);
+    return entry;
   }
 
   put(key: string, value: Value): void {
@@ -115,18 +132,26 @@ class Attempt<Value> implements Transaction<Value> {
     this.writes.set(write.key, write);
   }
 
+  /** Throws a `ConflictError` unless the reads that succeeded saw one state of the store. */
+  async validateReads(): Promise<void> {
+    const results = await Promise.allSettled(this.conditions());
+    const conditions = results.flatMap((result) => (result.status === 'fulfilled' ? [result.value] : []));
+    if (conditions.length < 2) return;
+    await ask(this.store, { ...this.limits(), ...readCall, content: { if: conditions } });
+  }
+
+  private conditions(): Promise<{ key: string; version?: string; absent?: boolean }>[] {
+    return [...this.reads].map(async ([key, read]) => {
+      const version = (await read)?.version;
+      return { key: this.store.prefix + key, ...(version === undefined ? { absent: true } : { version }) };
+    });
+  }
+
   /** Also what only reads is checked, so that it has seen what was there together. */
   async commit(): Promise<void> {
-    const { store, reads, writes } = this;
-    if (writes.size === 0 && reads.size < 2) return;
-    const conditions = [];
-    for (const [key, read] of reads) {
-      const version = (await read)?.version;
-      conditions.push({
-        key: store.prefix + key,
-        ...(version === undefined ? { absent: true } : { version }),
-      });
-    }
+    const { store, writes } = this;
+    const conditions = await Promise.all(this.conditions());
+    if (writes.size === 0) return this.validateReads();
     const operations = [];
     for (const { value, ...write } of writes.values()) {
       const hasValue = write.op === 'put' || write.op === 'append';
@@ -141,21 +166,16 @@ class Attempt<Value> implements Transaction<Value> {
   }
 }
 
-async function readAll<Value>(
-  store: StoreCollection<Value>,
-  reads: Reads<Value>,
-  limits: CallOptions,
-): Promise<Reads<Value>> {
+async function readAll(store: StoreCollection<unknown>, reads: Reads, limits: CallOptions): Promise<Reads> {
   const keys = [...reads.keys()];
   const content = { read: keys.map((key) => store.prefix + key) };
-  const { rows } = await ask<Answer>(store, { ...limits, method: 'POST', target, content, field: 'rows' });
-  return new Map(
-    keys.map((key, at) => {
-      const { absent = false, version = '', ...row } = rows[at] ?? { key, absent: true };
-      const entry = async () => (absent ? undefined : { key, value: await valueIn(store, row), version });
-      return [key, entry()];
-    }),
-  );
+  const { rows } = await ask<Answer>(store, { ...limits, ...readCall, content });
+  const known: Reads = new Map();
+  for (const [at, key] of keys.entries()) {
+    const { absent = false, version = '', ...row } = rows[at] ?? { key, absent: true };
+    known.set(key, Promise.resolve(absent ? undefined : { key, value: bytesIn(row), version }));
+  }
+  return known;
 }
 
 function invalid(message: string): InvalidRequestError {

@@ -34,6 +34,8 @@ export interface Call extends CallOptions {
   namesVersion?: boolean;
   /** The store may hold its answer back for so long. */
   waitMs?: number;
+  /** Replaces the target after the first attempt has failed, and restarts the time limit. For reads only. */
+  retry?: { target: string; timeoutMs: number };
   /** Of an answer that has no version: what it says. */
   read?: (reply: Reply) => Reply;
 }
@@ -53,6 +55,8 @@ const sendMsPerByte = 1_000 / 2 ** 16;
 const writeMsMax = 50_000;
 /** An endpoint that is silent for this long is asked whether it lives, and has as long to answer. */
 const silenceMs = 1_000;
+/** Maximum time for which a starting watch delays the writes of its client. */
+const writeDelayMsMax = 5_000;
 /** What every `fetch` takes in a header; it leaves out what ends a line behind it, as in a file. */
 const headerText = /^[ -~]*[\t\r\n]*$/;
 const refusal = /ECONNREFUSED|ENOTFOUND|EAI_AGAIN|Connection ?refused/i;
@@ -74,18 +78,31 @@ export class Transport {
   private writes = 0;
   private readonly questions = new Map<string, Promise<boolean>>();
   private readonly tokens: TokenSource;
+  private readonly startingWatches = new Set<Promise<unknown>>();
 
   constructor(readonly options: TransportOptions) {
     this.tokens = new TokenSource(options.token);
     this.endpoint = firstEndpoint(options.endpoints.length, Math.random());
   }
 
+  /** Delays writes until `start` has settled, so that they cannot overtake the start of a watch. */
+  delayWritesUntil(start: Promise<unknown>): void {
+    const settled = within<unknown>(writeDelayMsMax, undefined, undefined, () =>
+      start.catch(() => undefined),
+    );
+    this.startingWatches.add(settled);
+    void settled.then(() => this.startingWatches.delete(settled));
+  }
+
   /** Resolves to an answer of success, or to one that the key is absent. Throws a `KvorumError` otherwise. */
   async send(call: Call): Promise<Reply> {
     const { endpoints, timeoutMs } = this.options;
     const isWrite = call.method !== 'GET' && call.isRead !== true;
-    const remainingMs = timeLeft(call.timeoutMs ?? timeoutMs, isWrite);
+    let remainingMs = timeLeft(call.timeoutMs ?? timeoutMs, isWrite);
+    if (isWrite && this.startingWatches.size > 0)
+      await within(remainingMs() / 2, call.signal, [], () => Promise.all(this.startingWatches));
     const headers = { ...call.headers };
+    const request = { ...call, headers };
     if (isWrite) headers['Idempotency-Key'] = `${this.client}-${(this.writes += 1)}`;
     this.budget.recordRequest();
     const namesVersion = call.namesVersion === true;
@@ -96,8 +113,12 @@ export class Transport {
       const at = this.endpoint;
       const url = endpoints[at] ?? '';
       const token = this.tokens.current();
-      const outcome = await this.attempt(url, { ...call, headers }, token, remainingMs);
+      const outcome = await this.attempt(url, request, token, remainingMs);
       state = afterAttempt(state, outcome);
+      if (call.retry !== undefined && state.attempts === 1) {
+        Object.assign(request, call.retry, { waitMs: 0 });
+        remainingMs = timeLeft(call.retry.timeoutMs, false);
+      }
       const decide = () =>
         nextStep(state, outcome, {
           remainingMs: remainingMs(),

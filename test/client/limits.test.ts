@@ -59,6 +59,7 @@ const functions: Record<string, (kv: Collection<string>) => Promise<unknown>> = 
   transaction: (kv) => client.transaction(kv, (t) => t.put('key', 'value')),
   undo: (kv) => client.undo(kv, 'key'),
   watch: (kv) => client.watch(kv, { timeoutMs }).next(),
+  watchKeys: (kv) => client.watchKeys(kv, { timeoutMs }).next(),
   withLock: (kv) => client.withLock(kv, 'key', () => 'held'),
 };
 /** They send nothing, or go on by themselves until they are told to end. */

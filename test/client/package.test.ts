@@ -27,7 +27,7 @@ function versionIn(...file: string[]): unknown {
 }
 
 describe('the package', () => {
-  it('adds at most 5 KB to a page that gets and puts, and nothing that is not ours', async () => {
+  it('adds at most 6 KB to a page that gets and puts, and nothing that is not ours', async () => {
     const { gzipBytes, inputs } = await bundled(`
       import { connect } from '@kvorum/client';
       const kv = connect('http://localhost:7401');
@@ -35,13 +35,13 @@ describe('the package', () => {
       await kv.get('key');
     `);
     expect(gzipBytes).toBeGreaterThan(1_000);
-    expect(gzipBytes).toBeLessThanOrEqual(5 * 1024);
+    expect(gzipBytes).toBeLessThanOrEqual(6 * 1024);
     expect(inputs.filter((file) => !file.startsWith('dist/client/') && file !== '<stdin>')).toEqual([]);
   });
 
-  it('adds at most 12 KB with all there is', async () => {
+  it('adds at most 16 KB with all there is', async () => {
     const { gzipBytes } = await bundled(`export * from '@kvorum/client';`);
-    expect(gzipBytes).toBeLessThanOrEqual(12_000);
+    expect(gzipBytes).toBeLessThanOrEqual(16_000);
   });
 
   it('has the version of the store', () => {

@@ -1,7 +1,19 @@
 /** Watches, mirrors and locks over a network that fails, or a store that has forgotten. */
 import { afterEach, describe, expect, it, jest } from '@jest/globals';
-import { AccessError, connect, increment, KvorumError, mirror, watch, withLock } from '@kvorum/client';
-import type { Change, Fetch } from '@kvorum/client';
+import {
+  AccessError,
+  batch,
+  connect,
+  increment,
+  json,
+  KvorumError,
+  list,
+  mirror,
+  watch,
+  watchKeys,
+  withLock,
+} from '@kvorum/client';
+import type { Change, Fetch, Lock } from '@kvorum/client';
 import { MemoryStore } from '@kvorum/client/testing';
 
 const writes = 300;
@@ -36,6 +48,71 @@ describe('a watch', () => {
     isDown = false;
     await jest.advanceTimersByTimeAsync(3_000);
     expect(received).toEqual([{ type: 'live' }]);
+  });
+
+  it('outlasts an outage shorter than timeoutMs that begins late in a poll', async () => {
+    jest.useFakeTimers();
+    let isDown = false;
+    const { kv, far } = twoWays(async (_url, deliver) => {
+      const reply = isDown ? undefined : await deliver();
+      return reply === undefined || isDown ? refusal(502, 'unavailable') : reply;
+    });
+    const next = watch(far, { timeoutMs: 10_000 }).next();
+    const outcome = next.then(({ value }) => value.type, String);
+    await jest.advanceTimersByTimeAsync(19_000);
+    isDown = true;
+    await jest.advanceTimersByTimeAsync(6_000);
+    isDown = false;
+    await jest.advanceTimersByTimeAsync(15_000);
+    await kv.put('a', '1');
+    expect(await outcome).toBe('put');
+  });
+
+  it.each([watch, watchKeys])('includes a write made before the first iteration (%p)', async (start) => {
+    const { far } = twoWays(async (url, deliver) => {
+      // The write would overtake the request for the starting position.
+      if (url.pathname === '/v1/watch') await new Promise((resolve) => setTimeout(resolve, 20));
+      return deliver();
+    });
+    const changes = start(far);
+    await far.put('a', '1');
+    expect((await changes.next()).value).toMatchObject({ type: 'put', key: 'a' });
+  });
+
+  it('includes writes by other clients once it is ready, and does not poll until it is iterated', async () => {
+    const requests: string[] = [];
+    const { kv, far } = twoWays((url, deliver) => (requests.push(url.search), deliver()));
+    const changes = watchKeys(far.collection('x/'), { key: 'b' });
+    await changes.ready;
+    await kv.put('x/a', '1');
+    const { version } = await kv.put('x/b', '2');
+    expect(requests).toEqual(['?key=x%2Fb&wait=0']);
+    expect((await changes.next()).value).toEqual({ type: 'put', key: 'b', version });
+  });
+
+  it('reports a failed start at the first iteration, without blocking writes', async () => {
+    const { far } = twoWays(async (url, deliver) =>
+      url.pathname === '/v1/watch' ? refusal(403, 'forbidden') : deliver(),
+    );
+    const changes = watch(far);
+    await far.put('a', '1');
+    await new Promise((resolve) => setImmediate(resolve));
+    await expect(changes.next()).rejects.toThrow(AccessError);
+  });
+
+  it('does not repeat a listed value after an empty poll that was still catching up', async () => {
+    let polls = 0;
+    const { kv, far } = twoWays(async (url, deliver) => {
+      if (url.pathname === '/v1/keys') await kv.put('a', 'listed');
+      const cursor = url.searchParams.get('since');
+      if (cursor === null || (polls += 1) > 1) return deliver();
+      await kv.put('b', 'later');
+      const body = new TextEncoder().encode(JSON.stringify({ changes: [], cursor }));
+      return { ...refusal(200, ''), arrayBuffer: () => Promise.resolve(body.buffer) };
+    });
+    const changes = watch(far, { initial: true });
+    const events = [await changes.next(), await changes.next(), await changes.next()];
+    expect(events.map(({ value }) => value)).toMatchObject([{ key: 'a' }, { type: 'live' }, { key: 'b' }]);
   });
 
   it('tells each change once while questions and answers are lost', async () => {
@@ -120,7 +197,76 @@ describe('a mirror', () => {
   });
 });
 
+describe('a value that the codec rejects', () => {
+  async function flagsWithInvalidValue() {
+    const { kv } = twoWays((_url, deliver) => deliver());
+    await kv.put('flags/a', 'True');
+    await kv.put('flags/b', 'true');
+    return { kv, flags: kv.collection('flags/', json()) };
+  }
+
+  it('is an event of a watch, which continues', async () => {
+    const { kv, flags } = await flagsWithInvalidValue();
+    const changes = watch(flags);
+    await kv.put('flags/b', 'False');
+    await flags.put('c', 1);
+    expect((await changes.next()).value).toMatchObject({ type: 'invalid', key: 'b', error: { key: 'b' } });
+    expect((await changes.next()).value).toMatchObject({ type: 'put', key: 'c' });
+  });
+
+  it('is listed by a mirror until it is corrected, while other keys stay current', async () => {
+    const { kv, flags } = await flagsWithInvalidValue();
+    const stopping = new AbortController();
+    const mirrored = await mirror(flags, { signal: stopping.signal });
+    const state = () => [Object.fromEntries(mirrored), [...mirrored.invalid.keys()], mirrored.failure];
+    expect(state()).toEqual([{ b: true }, ['a'], undefined]);
+    await kv.put('flags/b', 'False');
+    await flags.put('a', false);
+    while (!mirrored.has('a')) await new Promise((resolve) => setTimeout(resolve, 1));
+    expect(state()).toEqual([{ a: false }, ['b'], undefined]);
+    stopping.abort();
+  });
+
+  it('is named in the error of a listing, or skipped on request', async () => {
+    const { flags } = await flagsWithInvalidValue();
+    await expect(list(flags).next()).rejects.toThrow('"flags/a"');
+    const skipped: unknown[] = [];
+    const { value } = await list(flags, { onInvalid: ({ key }) => skipped.push(key) }).next();
+    expect([value?.key, skipped]).toEqual(['b', ['a']]);
+  });
+
+  it('does not make a batch deny its writes', async () => {
+    const { flags } = await flagsWithInvalidValue();
+    const operations = [{ op: 'delete', key: 'b' } as const, { op: 'get', key: 'a' } as const];
+    await expect(batch(flags, operations)).rejects.toMatchObject({ key: 'a', applied: 'unknown' });
+  });
+});
+
 describe('a lock', () => {
+  it('is reported as lost after synchronous work that outlasts the TTL', async () => {
+    jest.useFakeTimers();
+    const { kv } = twoWays((_url, deliver) => deliver());
+    // Moves the clock without running timers.
+    const block = () => jest.setSystemTime(Date.now() + 4_000);
+    await expect(withLock(kv, 'a', block, { ttl: 3 })).rejects.toMatchObject({ name: 'LockLostError' });
+    const seen: boolean[] = [];
+    const work = (lock: Lock) => seen.push(lock.signal.aborted, (block(), lock.signal.aborted));
+    await expect(withLock(kv, 'b', work, { ttl: 3 })).rejects.toMatchObject({ name: 'LockLostError' });
+    expect(seen).toEqual([false, true]);
+  });
+
+  it('is released if the caller aborts while the grant is in transit', async () => {
+    const stopping = new AbortController();
+    const { kv, far } = twoWays(async (_url, deliver) => {
+      const reply = await deliver();
+      stopping.abort(new Error('cancelled'));
+      return reply;
+    });
+    const work = jest.fn();
+    await expect(withLock(far, 'a', work, { signal: stopping.signal })).rejects.toThrow('cancelled');
+    expect([await kv.get('a'), work.mock.calls]).toEqual([undefined, []]);
+  });
+
   it('is told to be lost while nobody else can have it yet', async () => {
     let isCut = false;
     const { kv, far } = twoWays((_url, deliver) =>

@@ -33,7 +33,12 @@ it('matches the store after any sequence of changes, resets and restarts', async
     const store = new Map<string, string>();
     let folder = await KeptFolder.open(directory, 'cfg/');
     const put = (name: string) =>
-      folder.take({ type: 'put', key: `cfg/${name}`, value: Buffer.from(store.get(name) ?? ''), version: '' });
+      folder.take({
+        type: 'put',
+        key: `cfg/${name}`,
+        value: Buffer.from(store.get(name) ?? ''),
+        version: '',
+      });
     let needsListing = true;
     for (const [index, { name, type, delivery }] of steps.entries()) {
       if (type === 'put') store.set(name, String(index));
