@@ -11,6 +11,8 @@ export interface PastVersion {
   version: string;
   /** This is when the key was deleted, or ended. */
   deleted: boolean;
+  /** Present if this version created the key. */
+  created?: true;
   /** Of the value. */
   bytes: number;
 }
@@ -42,8 +44,9 @@ export async function* history(
   key: string,
   limits: CallOptions = {},
 ): AsyncGenerator<PastVersion, void, undefined> {
-  for await (const { version, deleted = false, bytes = 0 } of rowsOf(storeOf(collection), key, {}, limits)) {
-    yield { version, deleted, bytes };
+  for await (const row of rowsOf(storeOf(collection), key, {}, limits)) {
+    const { version, deleted = false, created, bytes = 0 } = row;
+    yield { version, deleted, bytes, ...(created && { created }) };
   }
 }
 

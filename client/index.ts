@@ -27,6 +27,8 @@ export type { Applied } from './errors.js';
 export type { Fetch } from './fetch.js';
 export { history, undo } from './history.js';
 export type { PastVersion, UndoOptions, Undone } from './history.js';
+export { explain, inspect, whoami } from './inspect.js';
+export type { Identity, InspectedEntry, InspectOptions, Placement } from './inspect.js';
 export { count, list, listKeys } from './list.js';
 export type { ListedKey, ListKeysOptions, ListOptions } from './list.js';
 export { withLock } from './lock.js';

@@ -48,13 +48,16 @@ export class MemoryStore {
     if (fault !== undefined) return fault;
     const version = url.searchParams.get('version');
     if (version !== null) return pastValue(this.table, key, version);
-    return init.method === 'GET' ? this.read(key) : this.write(key, url.searchParams, init);
+    return init.method === 'GET' ? this.read(key, url.searchParams) : this.write(key, url.searchParams, init);
   }
 
-  private read(key: string): MemoryAnswer {
+  private read(key: string, parameters: URLSearchParams): MemoryAnswer {
     const row = this.table.get(key);
     if (row === undefined) return problem(404, 'key-not-found', 'There is no value under this key.');
-    return valueAnswer(row);
+    const answer = valueAnswer(row);
+    if (parameters.get('expires') !== 'true' || row.endsAt === Infinity) return answer;
+    const seconds = ((row.endsAt - performance.now()) / 1_000).toFixed(3);
+    return { ...answer, headers: { ...answer.headers, 'kvorum-expires-in': seconds } };
   }
 
   private write(key: string, parameters: URLSearchParams, init: FetchInit): MemoryAnswer {

@@ -11,11 +11,14 @@ export interface Reply {
   retryAfterMs: number;
   /** How long the store held a request back before it did what was asked. */
   waitedMs: number;
+  /** The remaining TTL in seconds, for a read with `expires=true` of a key that has one. */
+  expiresIn?: number;
   /** For people. */
   detail: string;
   requestId: string | undefined;
   /** Of the value, or of the deletion. */
   version: string | undefined;
+  contentType?: string | undefined;
   body: Uint8Array;
 }
 
@@ -31,7 +34,9 @@ export function replyOf({ status, headers }: FetchReply, body: Uint8Array): Repl
   const version = tag.exec(headers.get('etag') ?? '')?.[1] ?? headers.get('kvorum-version') ?? undefined;
   const succeeded = status >= 200 && status < 300;
   const problem = succeeded ? undefined : problemIn(body);
+  const expiresIn = headers.get('kvorum-expires-in');
   return {
+    ...(expiresIn === null ? {} : { expiresIn: Number(expiresIn) }),
     type: 'answer',
     status,
     code: problem?.code ?? (succeeded && version !== undefined ? 'done' : 'not-a-store'),
@@ -41,6 +46,7 @@ export function replyOf({ status, headers }: FetchReply, body: Uint8Array): Repl
     detail: problem?.detail ?? 'This is no answer of a store.',
     requestId: headers.get('x-request-id') ?? undefined,
     version,
+    contentType: headers.get('content-type') ?? undefined,
     body,
   };
 }

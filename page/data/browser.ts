@@ -8,10 +8,10 @@ import { OpenKey } from './open-key.js';
 import { addressOf } from './place.js';
 import type { Place } from './place.js';
 import { mayDo, mayList } from './rights.js';
-import { access, identity, rules } from './session.js';
+import { identity, rules } from './session.js';
 import { isWritten, mayDrop } from './written.js';
 
-export const folders = new FolderList(access);
+export const folders = new FolderList();
 /** Null where none is chosen. */
 export const openKey = signal<OpenKey | null>(null);
 export const liveState = signal<LiveState>('connecting');
@@ -23,7 +23,6 @@ const listedAfter = computed(() => place.value.after);
 const chosenKey = computed(() => place.value.key);
 
 const live = new LiveChanges({
-  access,
   became: (state) => {
     liveState.value = state;
   },
@@ -45,7 +44,7 @@ function showKey(): void {
   // A token has ended while they wrote: with another one they go on.
   if (isWritten.peek() && (!isKnown || key === openKey.peek()?.key)) return;
   openKey.peek()?.close();
-  const open = key === null ? null : new OpenKey(key, access);
+  const open = key === null ? null : new OpenKey(key);
   openKey.value = open;
   void open?.read();
   void open?.readHome();

@@ -1,11 +1,11 @@
 /** The keys and folders on the page that is shown, and what has become of them since. */
 import { signal } from '@preact/signals';
+import { listKeys } from '../../client/index.js';
 import { mayList, readableBelow } from './rights.js';
 import type { Rule } from './rights.js';
 import { delimiter } from './place.js';
 import type { Place } from './place.js';
-import { Refusal } from './store-access.js';
-import type { StoreAccess } from './store-access.js';
+import { client, handleError } from './session.js';
 
 /** A key, or with `prefix` all that begin so. */
 export interface Row {
@@ -40,8 +40,6 @@ export class FolderList {
   private tookMs = 0;
   private shown: { place: Place; rules: readonly Rule[] } | null = null;
 
-  constructor(private readonly access: StoreAccess) {}
-
   async show(place: Place, rules: readonly Rule[]): Promise<void> {
     this.shown = { place, rules };
     clearTimeout(this.timer);
@@ -60,8 +58,7 @@ export class FolderList {
       this.failure.value = '';
     } catch (error) {
       if (ended.aborted) return;
-      if (!(error instanceof Refusal)) throw error;
-      this.failure.value = error.message;
+      this.failure.value = handleError(error);
       // Nothing that was true elsewhere is shown here.
       if (!isSame) this.folder.value = null;
     }
@@ -91,11 +88,16 @@ export class FolderList {
       );
       return { rows, next: undefined, isPartial: true };
     }
-    const from = after === '' ? undefined : after;
-    const fields = { prefix, delimiter, limit: String(rowsMax), after: from };
-    const reply = await this.access.ask('keys', fields, { signal: ended });
-    const { keys, after: next } = (await reply.json()) as { keys: Row[]; after?: string };
-    return { rows: keys, next, isPartial: false };
+    const rows: Row[] = [];
+    // One extra row shows whether another page follows.
+    const page = { after: after === '' ? undefined : after, pageSize: rowsMax + 1 };
+    let last: string | undefined;
+    for await (const { key, version } of listKeys(client(), { prefix, delimiter, ...page, signal: ended })) {
+      if (rows.length === rowsMax) return { rows, next: last, isPartial: false };
+      rows.push(version === undefined ? { prefix: key } : { key, version });
+      last = key;
+    }
+    return { rows, next: undefined, isPartial: false };
   }
 }
 

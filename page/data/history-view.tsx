@@ -1,7 +1,8 @@
 /** What the key had before, as far as the store remembers, and the way back to it. */
 import { useSignal } from '@preact/signals';
+import type { PastVersion } from '../../client/index.js';
 import { bytes } from '../parts/words.js';
-import type { OpenKey, PastVersion, Stored } from './open-key.js';
+import type { OpenKey, Stored } from './open-key.js';
 import { mayChange } from './rights.js';
 import { rules } from './session.js';
 import { ValueView } from './value-view.js';
@@ -46,12 +47,8 @@ interface VersionProps {
   show: () => void;
 }
 
-function Version({
-  one: { version, deleted = false, created = false, bytes: size = 0 },
-  now,
-  show,
-}: VersionProps) {
-  const what = deleted ? 'deleted' : `${bytes(size)}${created ? ', created' : ''}`;
+function Version({ one: { version, deleted, created, bytes: size }, now, show }: VersionProps) {
+  const what = deleted ? 'deleted' : `${bytes(size)}${created === true ? ', created' : ''}`;
   return (
     <>
       <code>{version}</code>

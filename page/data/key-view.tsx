@@ -98,7 +98,7 @@ function Absent({ open }: { open: OpenKey }) {
 /** It ends when it would have. */
 function asNew(stored: Stored): Draft {
   const { bytes: value, type, endsIn } = stored;
-  return { bytes: value, type, ttl: endsIn === null ? undefined : String(Math.ceil(endsIn)) };
+  return { bytes: value, type, ttl: endsIn === null ? undefined : Math.ceil(endsIn) };
 }
 
 function Facts({ open }: { open: OpenKey }) {

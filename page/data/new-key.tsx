@@ -7,7 +7,7 @@ import { DraftForm } from './draft-form.js';
 import { OpenKey } from './open-key.js';
 import { addressOf, folderOf } from './place.js';
 import { mayChange } from './rights.js';
-import { access, rules } from './session.js';
+import { rules } from './session.js';
 import { ValueFields } from './value-fields.js';
 import type { FieldValues } from './value-fields.js';
 import { forgetWritten } from './written.js';
@@ -30,9 +30,9 @@ export function NewKey() {
       return;
     }
     isWriting.value = true;
-    const open = new OpenKey(key, access);
+    const open = new OpenKey(key);
     const seconds = ttl.current?.value ?? '';
-    const isDone = await open.put({ ...given.value, ttl: seconds === '' ? undefined : seconds });
+    const isDone = await open.put({ ...given.value, ttl: seconds === '' ? undefined : Number(seconds) });
     isWriting.value = false;
     if (isDone) {
       close();

@@ -5,8 +5,9 @@
  *   loading -> shown | absent | failed          shown, absent --(somebody else has changed it)--> conflict
  */
 import { signal } from '@preact/signals';
-import { Refusal } from './store-access.js';
-import type { StoreAccess } from './store-access.js';
+import { bytes, ConflictError, explain, history, inspect, KvorumError } from '../../client/index.js';
+import type { PastVersion, Placement } from '../../client/index.js';
+import { client, handleError } from './session.js';
 
 export interface Stored {
   version: string;
@@ -16,20 +17,12 @@ export interface Stored {
   endsIn: number | null;
 }
 
-export interface PastVersion {
-  version: string;
-  deleted?: boolean;
-  created?: boolean;
-  bytes?: number;
-  type?: string;
-}
-
 /** What somebody wants to store. */
 export interface Draft {
   bytes: Uint8Array<ArrayBuffer>;
   type: string;
   /** Seconds, for a new key. */
-  ttl?: string | undefined;
+  ttl?: number | undefined;
 }
 
 export interface Conflict {
@@ -39,22 +32,12 @@ export interface Conflict {
   current: Stored | null;
 }
 
-/** Where the key lives. */
-export interface Home {
-  partition: number;
-  primary: string;
-  voters: { id: string; reachable: boolean }[];
-  /** One more copy could be lost, and the key could still be written. */
-  safe: boolean;
-}
-
 export type KeyState = 'loading' | 'shown' | 'absent' | 'failed';
 
 const versionsMax = 20;
 const pauseMs = 250;
 /** Looking at a key that changes all the time takes at most a tenth of the time. */
 const pauseShare = 10;
-const typeUsual = 'application/octet-stream';
 
 export class OpenKey {
   readonly state = signal<KeyState>('loading');
@@ -65,7 +48,7 @@ export class OpenKey {
   readonly taken = signal<Stored | null>(null);
   /** Null while nobody has asked. */
   readonly versions = signal<readonly PastVersion[] | null>(null);
-  readonly home = signal<Home | null>(null);
+  readonly home = signal<Placement | null>(null);
   readonly isWriting = signal(false);
   readonly isEditing = signal(false);
   /** Somebody is asked whether it shall be deleted. */
@@ -76,10 +59,7 @@ export class OpenKey {
   private timer = 0;
   private tookMs = 0;
 
-  constructor(
-    readonly key: string,
-    private readonly access: StoreAccess,
-  ) {}
+  constructor(readonly key: string) {}
 
   close(): void {
     clearTimeout(this.timer);
@@ -122,24 +102,24 @@ export class OpenKey {
   /** Nothing is said where that is not known. */
   async readHome(): Promise<void> {
     try {
-      const reply = await this.access.ask('explain', { key: this.key }, { signal: this.abort.signal });
-      this.home.value = (await reply.json()) as Home;
+      this.home.value = await explain(client(), this.key, { signal: this.abort.signal });
     } catch (error) {
-      if (!(error instanceof Refusal) && !this.abort.signal.aborted) throw error;
+      if (!(error instanceof KvorumError) && !this.abort.signal.aborted) throw error;
     }
   }
 
   async readVersions(): Promise<void> {
     await this.tryTo(async () => {
-      const fields = { key: this.key, limit: String(versionsMax) };
-      const reply = await this.access.ask('history', fields, { signal: this.abort.signal });
-      this.versions.value = ((await reply.json()) as { versions: PastVersion[] }).versions;
+      const versions: PastVersion[] = [];
+      for await (const version of history(client(), this.key, { signal: this.abort.signal }))
+        if (versions.push(version) === versionsMax) break;
+      this.versions.value = versions;
     });
   }
 
   /** What the key had in an earlier version; null if nobody remembers. */
   async past(version: string): Promise<Stored | null> {
-    const found = await this.tryTo(async () => this.valueOf({ version }));
+    const found = await this.tryTo(async () => this.valueOf(version));
     return found ?? null;
   }
 
@@ -149,19 +129,20 @@ export class OpenKey {
    */
   put(draft: Draft): Promise<boolean> {
     return this.change(draft, async () => {
-      const { bytes: body, type, ttl } = draft;
-      const { condition, stored } = this.seen();
-      // A key that ends by itself still ends when it would have.
-      const end = ttl ?? (typeof stored?.endsIn === 'number' ? 'keep' : undefined);
-      const headers = { ...condition, 'Content-Type': type };
-      await this.access.ask('kv', { key: this.key, ttl: end }, { method: 'PUT', headers, body });
+      const stored = this.seen();
+      const options =
+        stored === null
+          ? { ifAbsent: true, ttl: draft.ttl }
+          : { ifMatch: stored.version, ttl: draft.ttl ?? ('keep' as const) };
+      const codec = { ...bytes, contentType: draft.type };
+      await client().collection('', codec).put(this.key, draft.bytes, options);
     });
   }
 
   delete(): Promise<boolean> {
     return this.change(null, async () => {
-      const { condition: headers } = this.seen();
-      await this.access.ask('kv', { key: this.key }, { method: 'DELETE', headers });
+      const stored = this.seen();
+      if (stored !== null) await client().delete(this.key, { ifMatch: stored.version });
     });
   }
 
@@ -172,22 +153,19 @@ export class OpenKey {
   }
 
   /** What the person was shown last: in a conflict that is both values. */
-  private seen(): { condition: Record<string, string>; stored: Stored | null } {
+  private seen(): Stored | null {
     const conflict = this.conflict.peek();
-    const stored = conflict === null ? this.stored.peek() : conflict.current;
-    if (stored === null) return { condition: { 'If-None-Match': '*' }, stored };
-    return { condition: { 'If-Match': `"${stored.version}"` }, stored };
+    return conflict === null ? this.stored.peek() : conflict.current;
   }
 
   private async change(draft: Draft | null, write: () => Promise<void>): Promise<boolean> {
-    const { stored: before } = this.seen();
+    const before = this.seen();
     this.isWriting.value = true;
     const isDone = await this.tryTo(async () => {
       try {
         await write();
       } catch (error) {
-        const hasOther = error instanceof Refusal && (error.status === 412 || error.status === 404);
-        if (!hasOther) throw error;
+        if (!(error instanceof ConflictError)) throw error;
         this.conflict.value = { draft, current: await this.current() };
         return false;
       }
@@ -209,24 +187,14 @@ export class OpenKey {
   }
 
   private current(): Promise<Stored | null> {
-    return this.valueOf({ expires: 'true' });
+    return this.valueOf(undefined);
   }
 
-  private async valueOf(fields: Record<string, string>): Promise<Stored | null> {
-    try {
-      const { signal: ended } = this.abort;
-      const reply = await this.access.ask('kv', { key: this.key, ...fields }, { signal: ended });
-      const endsIn = reply.headers.get('Kvorum-Expires-In');
-      return {
-        version: (reply.headers.get('ETag') ?? '').replace(/^W\/|"/g, ''),
-        type: reply.headers.get('Content-Type') ?? typeUsual,
-        bytes: new Uint8Array(await reply.arrayBuffer()),
-        endsIn: endsIn === null ? null : Number(endsIn),
-      };
-    } catch (error) {
-      if (error instanceof Refusal && error.status === 404) return null;
-      throw error;
-    }
+  private async valueOf(version: string | undefined): Promise<Stored | null> {
+    const entry = await inspect(client(), this.key, { version, signal: this.abort.signal });
+    if (entry === undefined) return null;
+    const { value, contentType: type, expiresIn: endsIn = null } = entry;
+    return { version: entry.version, type, bytes: new Uint8Array(value), endsIn };
   }
 
   /** Undefined if it failed, which is told. */
@@ -237,8 +205,7 @@ export class OpenKey {
       return result;
     } catch (error) {
       if (this.abort.signal.aborted) return undefined;
-      if (!(error instanceof Refusal)) throw error;
-      this.failure.value = error.message;
+      this.failure.value = handleError(error);
       if (this.state.peek() === 'loading') this.state.value = 'failed';
       return undefined;
     }

@@ -1,51 +1,62 @@
-/** Who looks: the token, which is kept in memory alone and is gone with the page, and what it allows. */
+/** The user's connection and permissions. The token is kept in memory only, and is lost with the page. */
 import { computed, signal } from '@preact/signals';
-import type { Rule } from './rights.js';
-import { pause, Refusal, StoreAccess } from './store-access.js';
+import { bytes, connect, KvorumError, whoami } from '../../client/index.js';
+import type { Collection, Identity } from '../../client/index.js';
 
-export interface Identity {
-  subject: string;
-  rules: readonly Rule[];
-}
-
-const retryMs = 2_000;
+const linksRetryMs = 2_000;
 const token = signal('');
-/** Null until the store has said it. */
+/** Null until the cluster has accepted the token. */
 export const identity = signal<Identity | null>(null);
-/** Why a token is asked for; null if none is. */
+/** The reason for showing the token form; null if it is hidden. */
 export const tokenWanted = signal<string | null>(null);
-/** Why nothing can be shown; '' if it can. */
+/** The error that prevents showing any data; '' if there is none. */
 export const failure = signal('');
-/** Of the live page; null if it is not known. */
+/** The URL of the status page; null if it is unknown. */
 export const livePage = signal<string | null>(null);
 
 export const rules = computed(() => identity.value?.rules ?? []);
 export const hasToken = computed(() => token.value !== '');
 
-export const access = new StoreAccess(
-  () => token.peek(),
-  () => {
+// The address is relative, so that the page also works behind a proxy with a path prefix.
+const connection = computed(() =>
+  connect(new URL('..', location.href).href, { token: token.value }).collection('', bytes),
+);
+
+/** Returns a client for the worker that served this page, with the current token. */
+export function client(): Collection<Uint8Array> {
+  return connection.peek();
+}
+
+/**
+ * Returns the message of a client error, and shows the token form if the token was rejected.
+ *
+ * @throws Any other error.
+ */
+export function handleError(error: unknown): string {
+  if (!(error instanceof KvorumError)) throw error;
+  if (error.code === 'unauthenticated') {
     identity.value = null;
     tokenWanted.value = hasToken.peek()
       ? 'The store does not know this token, or does not know it any more.'
       : 'The store asks who you are.';
-  },
-);
+  }
+  return error.message;
+}
 
-/** With '' for none. */
+/** Signs in with a token, or anonymously with ''. */
 export async function enter(given: string): Promise<void> {
   token.value = given;
   failure.value = '';
   try {
-    identity.value = (await (await access.ask('whoami')).json()) as Identity;
+    identity.value = await whoami(client());
     tokenWanted.value = null;
   } catch (error) {
-    if (!(error instanceof Refusal)) throw error;
-    if (error.status !== 401) failure.value = error.message;
+    const message = handleError(error);
+    if ((error as KvorumError).code !== 'unauthenticated') failure.value = message;
   }
 }
 
-/** After a failure. */
+/** Repeats the sign-in after a failure. */
 export function enterAgain(): Promise<void> {
   return enter(token.peek());
 }
@@ -55,8 +66,6 @@ export async function findLivePage(): Promise<void> {
     const reply = await fetch('links.json');
     if (reply.ok) livePage.value = ((await reply.json()) as { livePage: string | null }).livePage;
   } catch {
-    // The network was away for a moment.
-    await pause(retryMs);
-    await findLivePage();
+    setTimeout(() => void findLivePage(), linksRetryMs);
   }
 }

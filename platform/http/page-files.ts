@@ -42,7 +42,7 @@ const icon = 'icon.svg';
 const filesMark = '<!-- files -->';
 const importedName = /(?<=(?:^|[\s;}])(?:import|from)\s*['"])[^'"\n]+(?=['"])/g;
 const sourceMapLine = /\/\/# sourceMappingURL=\S*\s*$/;
-const modulesMax = 100;
+const modulesMax = 200;
 
 /** By the path that they are asked for, which begins with a slash. */
 export function readPageFiles({ path: at, folder, style, firstModule }: PageParts) {

@@ -13,7 +13,7 @@ const allowedLayers = {
   operator: ['core', 'platform'],
   client: [],
   examples: [],
-  page: ['core'],
+  page: ['core', 'client'],
   launcher: ['core', 'platform'],
   cli: ['platform', 'client', 'launcher'],
   bench: ['core', 'platform', 'client'],

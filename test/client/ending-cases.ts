@@ -1,5 +1,5 @@
 /** What the client promises of keys that end, and of what they had before. */
-import { bytes, ConflictError, history, InvalidRequestError, undo } from '@kvorum/client';
+import { bytes, ConflictError, history, inspect, InvalidRequestError, undo } from '@kvorum/client';
 import { equal, throws } from './case-checks.js';
 import type { ClientCase } from './case-checks.js';
 
@@ -39,6 +39,18 @@ export const endingCases: readonly ClientCase[] = [
     },
   },
   {
+    name: 'inspects the content type and the TTL of a key',
+    async run(kv) {
+      const first = await kv.put('inspected', 'a', { ttl: 600 });
+      const { expiresIn = 0, contentType } = (await inspect(kv, 'inspected')) ?? {};
+      equal([contentType, expiresIn > 0 && expiresIn <= 600], ['text/plain; charset=utf-8', true]);
+      await kv.put('inspected', 'b');
+      equal((await inspect(kv, 'inspected'))?.expiresIn, undefined);
+      equal((await inspect(kv, 'inspected', { version: first.version }))?.value, 'a');
+      equal(await inspect(kv, 'never written'), undefined);
+    },
+  },
+  {
     name: 'reads what a key had, and takes changes back',
     async run(all) {
       // In one partition, where no two keys have a version in common.
@@ -62,7 +74,7 @@ export const endingCases: readonly ClientCase[] = [
       equal(told.length, 7);
       equal(told.slice(5), [
         { version: second.version, deleted: false, bytes: 5 },
-        { version: first.version, deleted: false, bytes: 5 },
+        { version: first.version, deleted: false, bytes: 5, created: true },
       ]);
       equal(told[2], { version: deletion?.version, deleted: true, bytes: 0 });
     },

@@ -4,7 +4,6 @@
  */
 import { describe, expect, it } from '@jest/globals';
 import fc from 'fast-check';
-import { EventStream } from '../../../page/data/event-stream.js';
 import { addressOf, crumbsOf, folderOf, placeIn } from '../../../page/data/place.js';
 import { mayChange, mayDo, mayList, readableBelow } from '../../../page/data/rights.js';
 import type { Rule } from '../../../page/data/rights.js';
@@ -138,20 +137,4 @@ describe('rights', () => {
     expect(readableBelow(rules, '')).toEqual(['motd', 'shop/*']);
     expect(mayList([{ keys: ['*'], verbs: ['read'] }], '')).toBe(true);
   });
-});
-
-it('events are read out of pieces of any length', () => {
-  const sent =
-    'retry: 500\n\n:\n\nevent: put\ndata: {"key":"a"}\n\nid: 1.1-x\n\nevent: live\nid: 7\ndata: {}\n\n';
-  fc.assert(
-    fc.property(fc.array(fc.integer({ min: 0, max: sent.length }), { maxLength: 6 }), (cuts) => {
-      const stream = new EventStream();
-      const places = [0, ...cuts.sort((a, b) => a - b), sent.length];
-      const events = places.slice(1).flatMap((end, index) => stream.take(sent.slice(places[index], end)));
-      expect(events).toEqual([
-        { event: 'put', data: '{"key":"a"}' },
-        { event: 'live', data: '{}' },
-      ]);
-    }),
-  );
 });

@@ -1,0 +1,73 @@
+/** Metadata for tools: a key's content type, TTL and placement, and the caller's permissions. */
+import type { Collection, Entry } from './collection.js';
+import { ask, storeOf, targetOf } from './json-call.js';
+import type { CallOptions } from './transport.js';
+
+export interface InspectOptions extends CallOptions {
+  /** Reads this earlier version instead of the current one. Earlier versions have no `expiresIn`. */
+  version?: string | undefined;
+}
+
+export interface InspectedEntry<Value> extends Entry<Value> {
+  contentType: string;
+  /** The remaining TTL in seconds; undefined if the key does not expire. */
+  expiresIn: number | undefined;
+}
+
+/** The replicas of a key. */
+export interface Placement {
+  partition: number;
+  /** The ID of the worker that is the primary. */
+  primary: string;
+  voters: { id: string; reachable: boolean }[];
+  /** True if the key would stay writable after the loss of another replica. */
+  safe: boolean;
+}
+
+export interface Identity {
+  subject: string;
+  /** Each rule allows its verbs on its keys. A key that ends with `*` is a prefix. */
+  rules: { keys: string[]; verbs: ('read' | 'write' | 'delete' | 'view')[] }[];
+}
+
+/**
+ * Reads a key together with its content type and remaining TTL. The read is linearizable.
+ *
+ * @returns The entry, or undefined if the key does not exist.
+ * @example
+ * console.log((await inspect(kv, 'session/9'))?.expiresIn);
+ */
+export async function inspect<Value>(
+  collection: Collection<Value>,
+  key: string,
+  { version: past, ...limits }: InspectOptions = {},
+): Promise<InspectedEntry<Value> | undefined> {
+  const store = storeOf(collection);
+  const which = past === undefined ? '&expires=true' : `&version=${encodeURIComponent(past)}`;
+  const call = { ...limits, method: 'GET', target: store.targetOf(key) + which } as const;
+  // An earlier version must not lower the version that a session has seen.
+  const reply = await (past === undefined ? store : store.transport).send(call);
+  if (reply.status === 404) return undefined;
+  const { version = '', contentType = 'application/octet-stream', expiresIn } = reply;
+  return { key, value: await store.decoded(reply.body, key), version, contentType, expiresIn };
+}
+
+/** Returns the partition and the replicas of a key, which does not have to exist. */
+export function explain(
+  collection: Collection<unknown>,
+  key: string,
+  limits: CallOptions = {},
+): Promise<Placement> {
+  const store = storeOf(collection);
+  const target = targetOf('/v1/explain', { key: store.prefix + key });
+  return ask(store, { ...limits, method: 'GET', target, field: 'partition' });
+}
+
+/**
+ * Returns the identity and the permissions of the client's token.
+ *
+ * @throws {@link AccessError} if the cluster requires a token and does not accept this one.
+ */
+export function whoami(collection: Collection<unknown>, limits: CallOptions = {}): Promise<Identity> {
+  return ask(storeOf(collection), { ...limits, method: 'GET', target: '/v1/whoami', field: 'subject' });
+}
