@@ -1,6 +1,6 @@
 // A release: image, chart, client and command line, all of one version.
 //   npm run release -- --prepare
-//                 sets the version that the notes in .changeset ask for, and moves them into CHANGELOG.md
+//                 applies the pending changesets: sets the version and updates CHANGELOG.md
 //   npm run release -- --dry-run
 //                 builds what can be built here, and publishes nothing
 //   npm run release -- --registry HOST/PATH
@@ -11,7 +11,7 @@ import { mkdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:f
 import path from 'node:path';
 import { parseArgs } from 'node:util';
 import { ask, main, step } from './kind/steps.mjs';
-import { moveNotes, nextVersion, notesOf, readChangelog, readNotes } from './release/notes.mjs';
+import { pendingChangesets, releaseNotes } from './release/notes.mjs';
 import { LeftOut, partsOf } from './release/parts.mjs';
 import { sampleFaults, setVersion, versionFaults, versionOf } from './release/versions.mjs';
 
@@ -50,21 +50,21 @@ await main(async () => {
 });
 
 function prepare() {
-  const notes = readNotes(root);
-  if (notes.length === 0) throw new Error('there are no notes in .changeset: nothing has changed for users');
-  const version = nextVersion(readChangelog(root), notes);
+  if (pendingChangesets(root).length === 0) throw new Error('nothing to release: there are no changesets');
+  execFileSync(process.execPath, ['node_modules/@changesets/cli/bin.js', 'version'], {
+    cwd: root,
+    stdio: 'inherit',
+  });
+  const version = versionOf(path.join(root, 'cli'));
   setVersion(root, version);
-  moveNotes(root, version, notes);
-  console.log(
-    `This is ${version} now. Read CHANGELOG.md, run npm run generate, commit, and tag v${version}.`,
-  );
+  console.log(`Prepared ${version}. Review CHANGELOG.md, run npm run generate, commit, and tag v${version}.`);
 }
 
 /** What keeps the sources from being published; undefined if nothing does. */
 function whatIsMissing(version) {
-  const notes = readNotes(root).length;
-  if (notes > 0) return `${notes} notes belong to no release yet: npm run release -- --prepare`;
-  if (notesOf(readChangelog(root), version) === undefined) return `CHANGELOG.md says nothing of ${version}`;
+  const notes = pendingChangesets(root).length;
+  if (notes > 0) return `${notes} changesets are not released yet: run npm run release -- --prepare`;
+  if (releaseNotes(root, version) === undefined) return `CHANGELOG.md has no section for ${version}`;
   const changed = ask('git', ['-C', root, 'status', '--porcelain']) ?? '';
   return changed === '' ? undefined : 'some files are not committed';
 }

@@ -2,11 +2,19 @@
 // machine throws a LeftOut with the reason.
 import { execFileSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
-import { cpSync, mkdirSync, readFileSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  cpSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  readdirSync,
+  renameSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
 import path from 'node:path';
 import { ask, step } from '../kind/steps.mjs';
-import { writeCommandPackage } from './command-package.mjs';
-import { notesOf, listed, readChangelog, readNotes } from './notes.mjs';
+import { releaseNotes } from './notes.mjs';
 
 export class LeftOut extends Error {}
 
@@ -28,6 +36,17 @@ export function partsOf({ root, folder, version, registry }) {
   const client = `kvorum-client-${version}.tgz`;
   const commandLine = `kvorum-cli-${version}.tgz`;
   const run = (program, ...words) => execFileSync(program, words, { cwd: root, encoding: 'utf8' });
+  const pack = (workspace, file) => {
+    // The archive of the CLI would have the same name as that of the chart, so it is packed elsewhere first.
+    const directory = mkdtempSync(inFolder('pack-'));
+    const env = { ...process.env, KVORUM_IMAGE: `${image}:${version}` };
+    execFileSync('npm', ['pack', '--silent', '-w', workspace, '--pack-destination', directory], {
+      cwd: root,
+      env,
+    });
+    renameSync(path.join(directory, readdirSync(directory)[0]), file);
+    rmSync(directory, { recursive: true });
+  };
   return {
     'what the image is built from': {
       file: `kvorum-image-${version}.tar.gz`,
@@ -48,18 +67,12 @@ export function partsOf({ root, folder, version, registry }) {
     },
     client: {
       file: client,
-      build: () => run(process.execPath, 'scripts/client-package.mjs', '--into', folder),
+      build: () => pack('client', inFolder(client)),
       publish: ['npm', 'publish', inFolder(client), '--access', 'public'],
     },
     'command line': {
       file: commandLine,
-      build: async (file) => {
-        const source = inFolder('command-line');
-        await writeCommandPackage(root, source, `${image}:${version}`);
-        run('npm', 'pack', source, '--silent', '--pack-destination', source);
-        renameSync(path.join(source, `kvorum-${version}.tgz`), inFolder(file));
-        rmSync(source, { recursive: true });
-      },
+      build: () => pack('cli', inFolder(commandLine)),
       publish: ['npm', 'publish', inFolder(commandLine), '--access', 'public'],
     },
     'list of packages in it (SBOM)': {
@@ -71,7 +84,7 @@ export function partsOf({ root, folder, version, registry }) {
     },
     'notes for users': {
       file: 'NOTES.md',
-      build: (file) => writeFileSync(inFolder(file), `${notesFor(root, version)}\n`),
+      build: (file) => writeFileSync(inFolder(file), `${releaseNotes(root, version) ?? ''}\n`),
     },
     checksums: {
       file: 'SHA256SUMS',
@@ -85,10 +98,6 @@ export function partsOf({ root, folder, version, registry }) {
       },
     },
   };
-}
-
-function notesFor(root, version) {
-  return notesOf(readChangelog(root), version) ?? listed(readNotes(root)).trim();
 }
 
 /** The Dockerfile, and what .dockerignore lets in. */

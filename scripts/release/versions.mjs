@@ -8,9 +8,10 @@ const inExample = /registry\.example\/kvorum:(\d[\w.-]*)/g;
 /** Each pattern has the version as its group. */
 const places = [
   ['package.json', inPackage],
+  ['cli/package.json', inPackage],
   ['client/package.json', inPackage],
   ['package-lock.json', inPackage],
-  ['package-lock.json', /^ {4}"(?:dist\/client)?": \{\n(?: {6}.*\n)*? {6}"version": "(.+)"/gm],
+  ['package-lock.json', /^ {4}"(?:cli|client)?": \{\n(?: {6}.*\n)*? {6}"version": "(.+)"/gm],
   ['charts/kvorum/Chart.yaml', /^(?:version|appVersion): (.+)$/gm],
   ['docs/kubernetes.md', inExample],
   ['examples/config-reload/pod.yaml', inExample],

@@ -1,100 +1,92 @@
-/** One version everywhere, and the notes that it follows from. */
-import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+/** `npm run release -- --prepare`, run with the real Changesets on a copy of the files that it changes. */
+import { execFileSync } from 'node:child_process';
+import {
+  cpSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { afterEach, beforeEach, describe, expect, it } from '@jest/globals';
+import { afterEach, beforeEach, expect, it } from '@jest/globals';
+import { loadScript } from '../../support/scripts.js';
 
-interface Note {
-  bump: string;
-  text: string;
-}
-
-interface Notes {
-  readNotes: (root: string) => Note[];
-  nextVersion: (changelog: string, notes: Note[]) => string;
-  notesOf: (changelog: string, version: string) => string | undefined;
-  moveNotes: (root: string, version: string, notes: Note[]) => void;
-}
-
-interface Versions {
+const { releaseNotes } = loadScript('release/notes.mjs') as {
+  releaseNotes: (root: string, version: string) => string | undefined;
+};
+const { versionFaults, versionOf } = loadScript('release/versions.mjs') as {
   versionFaults: (root: string) => string[];
-  setVersion: (root: string, version: string) => void;
-}
+  versionOf: (root: string) => string;
+};
 
 const root = path.resolve(import.meta.dirname, '../../../..');
-const { readNotes, nextVersion, notesOf, moveNotes } = (await import(
-  path.join(root, 'scripts/release/notes.mjs')
-)) as Notes;
-const { versionFaults, setVersion } = (await import(
-  path.join(root, 'scripts/release/versions.mjs')
-)) as Versions;
-let folder = '';
+const releaseFiles = [
+  ...['package.json', 'package-lock.json', 'client/package.json', 'cli/package.json'],
+  ...['CHANGELOG.md', 'cli/CHANGELOG.md', '.changeset', 'scripts'],
+  ...['charts/kvorum/Chart.yaml', 'docs/kubernetes.md', 'examples/config-reload/pod.yaml'],
+];
+const [major = 0, minor = 0, patch = 0] = versionOf(root).split('.').map(Number);
+let clone = '';
 
 beforeEach(() => {
-  folder = mkdtempSync(path.join(tmpdir(), 'kvorum-release-'));
+  clone = mkdtempSync(path.join(tmpdir(), 'kvorum-release-'));
+  for (const file of releaseFiles) {
+    mkdirSync(path.dirname(path.join(clone, file)), { recursive: true });
+    cpSync(path.join(root, file), path.join(clone, file), { recursive: true, verbatimSymlinks: true });
+  }
+  symlinkSync(path.join(root, 'node_modules'), path.join(clone, 'node_modules'));
 });
-afterEach(() => rmSync(folder, { recursive: true, force: true }));
+afterEach(() => rmSync(clone, { recursive: true, force: true }));
 
-describe('the version', () => {
-  it('is the same everywhere in this repository', () => {
-    expect(versionFaults(root)).toEqual([]);
-  });
+function prepare(): void {
+  execFileSync(process.execPath, ['scripts/release.mjs', '--prepare'], { cwd: clone, stdio: 'pipe' });
+}
 
-  it('is set everywhere at once, and nothing else is changed', () => {
-    const files = ['package.json', 'package-lock.json', 'client/package.json', 'charts/kvorum/Chart.yaml'];
-    for (const file of [...files, 'docs/kubernetes.md', 'examples/config-reload/pod.yaml'])
-      cpSync(path.join(root, file), path.join(folder, file));
-    const text = () => files.map((file) => readFileSync(path.join(folder, file), 'utf8')).join('');
-    const before = text();
-    const { version } = JSON.parse(readFileSync(path.join(root, 'package.json'), 'utf8')) as {
-      version: string;
-    };
-    setVersion(folder, '9.8.7');
-    expect(versionFaults(folder)).toEqual([]);
-    expect(text().match(/9\.8\.7/g)).toHaveLength(7);
-    setVersion(folder, version);
-    expect(text()).toBe(before);
-    writeFileSync(path.join(folder, 'client/package.json'), '{\n  "version": "0.0.1"\n}\n');
-    expect(versionFaults(folder)).toEqual([`client/package.json: 0.0.1 instead of ${version}`]);
-  });
+function replaceChangesets(changesets: Record<string, string>): void {
+  const directory = path.join(clone, '.changeset');
+  for (const name of readdirSync(directory)) if (name.endsWith('.md')) rmSync(path.join(directory, name));
+  for (const [name, text] of Object.entries(changesets)) writeFileSync(path.join(directory, name), text);
+}
+
+it('has the same version in every file', () => {
+  expect(versionFaults(root)).toEqual([]);
 });
 
-describe('the notes', () => {
-  it('of this repository can be read', () => {
-    expect(() => readNotes(root)).not.toThrow();
-  });
+it('reports a file with a different version', () => {
+  writeFileSync(path.join(clone, 'client/package.json'), '{\n  "version": "0.0.1"\n}\n');
+  expect(versionFaults(clone)).toEqual([`client/package.json: 0.0.1 instead of ${versionOf(root)}`]);
+});
 
-  it.each([
-    ['0.3.1', ['patch'], '0.3.2'],
-    ['0.3.1', ['patch', 'minor'], '0.4.0'],
-    ['0.3.1', ['major'], '0.4.0'],
-    ['1.3.1', ['minor'], '1.4.0'],
-    ['1.3.1', ['patch', 'major'], '2.0.0'],
-  ])('after %s with %j lead to %s', (last, bumps, next) => {
-    const notes = bumps.map((bump) => ({ bump, text: '' }));
-    expect(nextVersion(`# Changelog\n\n## ${last}\n\n## 0.1.0\n`, notes)).toBe(next);
-  });
+it.each([
+  ['patch', `${major}.${minor}.${patch + 1}`],
+  ['minor', `${major}.${minor + 1}.0`],
+])('applies a %s changeset to every version and to the changelog', (bump, version) => {
+  replaceChangesets({ 'a.md': `---\nkvorum: ${bump}\n---\n\nAdd queues.\n` });
+  prepare();
+  expect(versionOf(clone)).toBe(version);
+  expect(versionFaults(clone)).toEqual([]);
+  expect(releaseNotes(clone, version)).toContain('- Add queues.');
+  expect(releaseNotes(clone, versionOf(root))).toBeDefined();
+  expect(readdirSync(path.join(clone, '.changeset'))).toEqual(['config.json']);
+});
 
-  it('become a section of the changelog', () => {
-    mkdirSync(path.join(folder, '.changeset'));
-    const write = (name: string, text: string) => writeFileSync(path.join(folder, name), text);
-    write('CHANGELOG.md', '# Changelog\n\n## 0.1.0\n\nThe first.\n');
-    write('.changeset/README.md', 'How to write one');
-    write('.changeset/b.md', `---\n'kvorum': patch\n---\n\nFaster.\nAnd smaller.\n`);
-    write('.changeset/a.md', '---\nkvorum: minor\n---\n\nQueues.\n');
-    moveNotes(folder, '0.2.0', readNotes(folder));
-    const changelog = readFileSync(path.join(folder, 'CHANGELOG.md'), 'utf8');
-    expect(notesOf(changelog, '0.2.0')).toBe(
-      '### New\n\n- Queues.\n\n### Better\n\n- Faster.\n  And smaller.',
-    );
-    expect(notesOf(changelog, '0.1.0')).toBe('The first.');
-    expect(notesOf(changelog, '0.3.0')).toBeUndefined();
-    expect(readdirSync(path.join(folder, '.changeset'))).toEqual(['README.md']);
-  });
+it("does not raise the major version with the repository's pending changesets", () => {
+  writeFileSync(path.join(clone, '.changeset/extra.md'), '---\nkvorum: patch\n---\n\nFix a bug.\n');
+  prepare();
+  expect(versionOf(clone)).toMatch(new RegExp(`^${major}\\.`));
+});
 
-  it('that are malformed are named', () => {
-    mkdirSync(path.join(folder, '.changeset'));
-    writeFileSync(path.join(folder, '.changeset/odd.md'), 'Queues.\n');
-    expect(() => readNotes(folder)).toThrow(/odd\.md is no note/);
-  });
+it.each([
+  ['a malformed changeset', { 'odd.md': 'Queues.\n' }],
+  ['no changeset', {}],
+])('fails and changes nothing with %s', (_case, changesets) => {
+  replaceChangesets(changesets);
+  expect(prepare).toThrow(/changeset/i);
+  expect(readFileSync(path.join(clone, 'cli/package.json'))).toEqual(
+    readFileSync(path.join(root, 'cli/package.json')),
+  );
 });
