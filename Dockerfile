@@ -14,11 +14,13 @@ ENV npm_config_nodedir=/usr/local npm_config_update_notifier=false
 # need no such registration, so the binding is compiled here, without it.
 RUN sed -i -E '/^ +(Add|Remove)CleanupHook\(\);$/d' /usr/local/include/node/node_object_wrap.h
 COPY package.json package-lock.json .npmrc ./
+COPY cli/package.json cli/
+COPY client/package.json client/
 RUN npm ci --ignore-scripts
 COPY scripts/release/sqlite-binding.sh scripts/release/
 ARG TARGETARCH
 RUN scripts/release/sqlite-binding.sh $TARGETARCH
-COPY tsconfig.base.json ./
+COPY tsconfig.json tsconfig.base.json LICENSE ./
 COPY core core
 COPY platform platform
 COPY node node
@@ -27,8 +29,10 @@ COPY page page
 COPY client client
 COPY launcher launcher
 COPY cli cli
-RUN node_modules/.bin/tsc --build node operator page cli \
- && find dist \( -name '*.d.ts' -o -name '*.tsbuildinfo' \) -delete
+COPY scripts/bootstrap scripts/bootstrap
+RUN node --input-type=module --eval "import { buildIfStale } from './scripts/bootstrap/build.mjs'; \
+    await buildIfStale('/app')" \
+ && rm -r dist/client/dist
 COPY scripts/bundle-packages.mjs scripts/package-bundle.mjs scripts/
 RUN node scripts/bundle-packages.mjs
 

@@ -5,12 +5,12 @@ import typescriptEslint from 'typescript-eslint';
 import { layeringPlugin } from './scripts/lint/layering.mjs';
 
 const lineLimits = {
-  'max-lines': ['error', { max: 400 }],
-  'max-lines-per-function': ['error', { max: 70, IIFEs: true }],
+  'max-lines': ['error', { max: 400, skipComments: true, skipBlankLines: true }],
+  'max-lines-per-function': ['error', { max: 70, IIFEs: true, skipComments: true, skipBlankLines: true }],
 };
 
 export default defineConfig(
-  { ignores: ['dist/', 'node_modules/', 'coverage/', 'docs/', '.kvorum/', 'kvorum-data/'] },
+  { ignores: ['**/dist/', 'node_modules/', 'coverage/', 'docs/', '.kvorum/', 'kvorum-data/'] },
   { linterOptions: { noInlineConfig: true, reportUnusedDisableDirectives: 'error' } },
   eslint.configs.recommended,
   {
@@ -71,9 +71,10 @@ export default defineConfig(
     rules: { 'no-console': 'off' },
   },
   {
-    files: ['**/*.mjs'],
+    files: ['**/*.{mjs,cjs}'],
     languageOptions: {
       globals: {
+        __filename: 'readonly',
         console: 'readonly',
         process: 'readonly',
         URL: 'readonly',

@@ -1,10 +1,84 @@
-// Jest runs the compiled tests, as native ES modules: what is tested is what ships.
+// Jest runs the TypeScript sources directly, so `npx jest path/to/x.test.ts` needs no build. Every test file
+// belongs to exactly one project; docs/testing.md describes them.
+import { availableParallelism } from 'node:os';
+
+// The patterns are regular expressions that match the beginning of a path under test/.
+const slow = ['.*\\.slow\\.test'];
+const smoke = ['process/smoke\\.test'];
+
+/** Tests that start processes, need other programs, or take too long for `npm test`. */
+const system = [
+  '(browser|cli|client|process)/',
+  'integration/(bench|chart|launcher)/',
+  'integration/api/(connections|watch)\\.test',
+  'integration/kubernetes/(crd-downgrade|operator-faults)\\.test',
+  'scenario/ttl-clock\\.test',
+  'storage/(damage|full-disk|locked-files|log-adapter|open-store|power-cut|process|put-aside)\\.test',
+  'storage/(real-s3|table-room)\\.test',
+  'unit/(bench|house|monitoring|simulation)/',
+  'unit/backup/retention-promises\\.test',
+];
+
+/** Packages that ship only ES modules and are therefore transformed. */
+const esmPackages = [
+  'jose',
+  'age-encryption',
+  '@noble',
+  '@scure',
+  '@kubernetes',
+  'openid-client',
+  'oauth4webapi',
+  'socks-proxy-agent',
+  'agent-base',
+  'preact',
+  '@preact',
+];
+
+const hotGlobals = [
+  'Math',
+  'Number',
+  'Array',
+  'Object',
+  'String',
+  'Map',
+  'Set',
+  'Uint8Array',
+  'JSON',
+  'Infinity',
+];
+
+function project(displayName, included, excluded = []) {
+  return {
+    displayName,
+    testMatch: ['<rootDir>/test/**/*.test.ts'],
+    testPathIgnorePatterns: [`(?!${included.join('|')})`, ...excluded].map(
+      (pattern) => `<rootDir>/test/${pattern}`,
+    ),
+    modulePathIgnorePatterns: ['<rootDir>/(client/|cli/)?dist/', '<rootDir>/kvorum-data/'],
+    transform: { '\\.(tsx?|m?js)$': '<rootDir>/scripts/test/jest-transform.cjs' },
+    transformIgnorePatterns: [`/node_modules/(?!(${esmPackages.join('|')})/)`],
+    moduleNameMapper: {
+      '^@kvorum/client$': '<rootDir>/client/index.ts',
+      '^@kvorum/client/(.+)$': '<rootDir>/client/$1.ts',
+    },
+    resolver: '<rootDir>/scripts/test/jest-resolver.cjs',
+    // Every access to a global variable crosses the sandbox boundary, which dominates CPU-bound tests.
+    sandboxInjectedGlobals: hotGlobals,
+    setupFiles: ['<rootDir>/test/support/property-seed.ts'],
+  };
+}
+
 export default {
-  rootDir: 'dist/test',
-  testEnvironment: 'node',
-  testMatch: ['**/*.test.js'],
-  transform: {},
-  setupFiles: ['<rootDir>/support/property-seed.js'],
-  maxWorkers: 2,
-  testTimeout: 30_000,
+  projects: [
+    project('unit', ['(unit|scenario|cluster)/'], [...system, ...slow]),
+    project('integration', ['(integration|storage)/'], [...system, ...slow]),
+    project('smoke', smoke),
+    project('system', system, [...smoke, ...slow]),
+    project('slow', slow),
+  ],
+  globalSetup: '<rootDir>/scripts/test/jest-setup.mjs',
+  maxWorkers: Math.max(2, Math.floor(availableParallelism() / 2)),
+  testTimeout: 60_000,
+  coverageProvider: 'v8',
+  coveragePathIgnorePatterns: ['/node_modules/', '<rootDir>/test/'],
 };

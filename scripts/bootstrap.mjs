@@ -1,8 +1,7 @@
-// Brings a clone to the point where it can run, then runs what it was asked to:
+// Prepares a clone and then runs a program:
 //   node scripts/bootstrap.mjs [program.js [arguments]]
-// Installs packages when they are missing or differ from the lock file, builds when a source is newer than
-// the last build, and does neither when there is nothing to do. Uses nothing but Node itself: at this point
-// nothing else is there.
+// Installs the packages if they are missing or differ from the lock file, and transpiles changed sources.
+// This file and its static imports use only Node.js built-in modules, because no package may be installed yet.
 import path from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { buildIfStale } from './bootstrap/build.mjs';
@@ -15,13 +14,13 @@ const [target, ...targetArguments] = process.argv.slice(2);
 try {
   requireNode();
   await installIfMissing(root);
-  await buildIfStale(root, /^dist\/(?:launcher|cli)\//.test(target) ? 'programs' : 'all');
+  await buildIfStale(root);
 } catch (error) {
   console.error(`kvorum: ${error.message}`);
   process.exit(1);
 }
 
-// In this very process, so that signals, the exit code and the terminal are the program's own.
+// The program runs in this process, so that it owns the signals, the exit code and the terminal.
 if (target !== undefined) {
   const file = path.resolve(root, target);
   process.argv = [process.execPath, file, ...targetArguments];
@@ -31,5 +30,5 @@ if (target !== undefined) {
 function requireNode() {
   const [major, minor] = process.versions.node.split('.').map(Number);
   if (major > 20 || (major === 20 && minor >= 19)) return;
-  throw new Error(`Node.js 20.19 or newer is needed, this is ${process.versions.node}`);
+  throw new Error(`Node.js 20.19 or later is required, but this is ${process.versions.node}`);
 }

@@ -7,7 +7,7 @@ import { bundle } from './package-bundle.mjs';
 
 const compiled = path.resolve('dist');
 const target = path.join(compiled, 'packages');
-const packageImport = /^import (.+) from '([^.'][^']*)';$/gm;
+const packageImport = /^import (\{[^}]+\}|\w+) from "([^."][^"]*)";$/gm;
 const isBundled = (name) => !name.startsWith('node:') && name !== 'better-sqlite3';
 
 /** By package, what is imported of it anywhere. */

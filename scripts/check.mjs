@@ -1,43 +1,44 @@
-// Everything that can be said about the sources without running their tests; the types were checked by the
-// build before.
-//   npm run check              says what is wrong
-//   npm run check -- --fix     puts right what a program can: format, and some of lint
+// Static checks: types, lint, formatting, unused code, documentation and generated files.
+//   npm run check               runs all checks
+//   npm run check -- types      runs only the named checks
+//   npm run check -- --fix      also applies the fixes of ESLint and Prettier
 import { spawnSync } from 'node:child_process';
 import path from 'node:path';
+import { parseArgs } from 'node:util';
 import { documentFaults } from './lint/documents.mjs';
 import { styleFaults } from './lint/style.mjs';
 
 const root = path.resolve(import.meta.dirname, '..');
+const { values, positionals } = parseArgs({ options: { fix: { type: 'boolean' } }, allowPositionals: true });
+const lintOptions = ['--max-warnings', '0', ...(values.fix ? ['--fix'] : [])];
+const formatOptions = [values.fix ? '--write' : '--check', '--log-level', 'warn'];
 
-const fixes = process.argv.includes('--fix');
-const lintOptions = ['--max-warnings', '0', ...(fixes ? ['--fix'] : [])];
-const formatOptions = [fixes ? '--write' : '--check', '--log-level', 'warn'];
+const checks = {
+  types: () => run('node_modules/typescript/bin/tsc', '--build'),
+  lint: () => run('node_modules/eslint/bin/eslint.js', '.', ...lintOptions),
+  format: () => run('node_modules/prettier/bin/prettier.cjs', '.', ...formatOptions),
+  unused: () => run('node_modules/knip/bin/knip.js', '--no-progress'),
+  style: () => report(styleFaults(root)),
+  documents: () => report(documentFaults(root)),
+  generated: () => run('scripts/generate.mjs', '--check'),
+};
 
-const steps = [
-  ['lint', () => run('node_modules/eslint/bin/eslint.js', ['.', ...lintOptions])],
-  ['format', () => run('node_modules/prettier/bin/prettier.cjs', ['.', ...formatOptions])],
-  ['style', () => isFaultless(styleFaults(root))],
-  ['documents', () => isFaultless(documentFaults(root))],
-  ['generated files', () => run('scripts/generate.mjs', ['--check'])],
-];
-
-console.log('types: ok');
-let failed = 0;
-for (const [name, passes] of steps) {
-  const ok = passes();
-  console.log(`${name}: ${ok ? 'ok' : 'FAILED'}`);
-  if (!ok) failed += 1;
+const unknown = positionals.find((name) => !Object.hasOwn(checks, name));
+if (unknown !== undefined) {
+  console.error(`Unknown check "${unknown}". Available checks: ${Object.keys(checks).join(', ')}`);
+  process.exit(2);
 }
-process.exitCode = failed === 0 ? 0 : 1;
-
-function run(program, programArguments) {
-  const file = path.join(root, program);
-  return (
-    spawnSync(process.execPath, [file, ...programArguments], { cwd: root, stdio: 'inherit' }).status === 0
-  );
+for (const name of positionals.length > 0 ? positionals : Object.keys(checks)) {
+  const passed = checks[name]();
+  console.log(`${name}: ${passed ? 'ok' : 'FAILED'}`);
+  if (!passed) process.exitCode = 1;
 }
 
-function isFaultless(faults) {
+function run(program, ...options) {
+  return spawnSync(process.execPath, [program, ...options], { cwd: root, stdio: 'inherit' }).status === 0;
+}
+
+function report(faults) {
   for (const fault of faults) console.error(fault);
   return faults.length === 0;
 }

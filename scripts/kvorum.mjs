@@ -10,9 +10,9 @@ const notAppliedExitCode = 3;
 
 try {
   const root = path.resolve(import.meta.dirname, '..');
-  if (isStale(root, 'programs')) {
+  if (isStale(root)) {
     await installIfMissing(root);
-    await buildIfStale(root, 'programs');
+    await buildIfStale(root);
   }
   await import('../dist/cli/main.js');
 } catch (error) {

@@ -1,94 +1,133 @@
-// The tests: jest over the compiled ones, then the simulation. Ends with "N passed, N failed".
-//   npm test                      in about 20 minutes: all but the slow ones, and a share of the seeds
-//   npm test -- --all             everything: the slow tests, all seeds, the sharpest mixes of faults, and an
-//                                 eighth of the planted bugs, another one each day
-//   npm test -- --rest            what `npm test` leaves out of that
-//   npm test -- ring storage      the tests whose path contains one of these words, and no simulation
-//   npm test -- --cluster …       on a real Kubernetes: --cluster --help
-import { availableParallelism } from 'node:os';
+// Runs a test tier and prints the totals in the last line, as "N passed, N failed".
+//   npm test                    unit and integration tests, a smoke test on real processes, simulation seeds
+//   npm test -- --system        real processes, CLI, client, browser, disk faults, development tools
+//   npm test -- --extended      slow tests, 2,000 simulation seeds, fault profiles, mutations
+//   npm test -- --all           all of the above
+//   npm test -- ring storage    only the test files whose path contains one of the words
+//   npm test -- --cluster ...   scenarios on a Kubernetes cluster; see --cluster --help
+import { spawn } from 'node:child_process';
+import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { availableParallelism, tmpdir } from 'node:os';
 import path from 'node:path';
 import { parseArgs } from 'node:util';
-import { countedRun } from './test/counted-run.mjs';
-import { clock } from './test/progress-line.mjs';
 import { whatIsMissing } from '../dist/test/support/machine.js';
 
-/** Of the simulation's seeds, `npm test` runs the first. */
-const seeds = { share: 200, all: 2_000 };
-/** Of the simulation: each has a heap of its own. */
-const threadsMax = 4;
-const slowTests = String.raw`\.slow\.test\.js$`;
+const defaultSeeds = 10;
+const extendedSeeds = Number(process.env.KVORUM_TEST_SEEDS ?? 2_000);
+/** Each simulation thread has its own heap, so their number is limited. */
+const simulationThreads = Math.min(availableParallelism(), 4);
+const maxListedFailures = 30;
+
+/** The steps of each tier, by title. A step resolves to its counts and the names of its failures. */
+const tiers = {
+  default: {
+    'unit, integration and smoke tests': () => jest('--selectProjects', 'unit', 'integration', 'smoke'),
+    'simulation seeds': () => simulate('--seeds', defaultSeeds),
+  },
+  system: { 'system tests': () => jest('--selectProjects', 'system') },
+  extended: {
+    'slow tests': () => jest('--selectProjects', 'slow'),
+    'more simulation seeds': () =>
+      simulate('--from', defaultSeeds + 1, '--seeds', extendedSeeds - defaultSeeds),
+    'fault profiles': () => simulate('--fault-profiles'),
+    mutations: () => simulate('--planted-bugs', '--everywhere', '--share', 8, '--seeds', 600),
+  },
+};
 
 if (process.argv[2] === '--cluster') {
   process.argv.splice(2, 1);
   await import('../dist/test/cluster/main.js');
 } else {
-  await main();
+  await runSteps(selectSteps());
 }
 
-async function main() {
-  const { values, positionals: words } = parseArgs({
-    options: { all: { type: 'boolean', default: false }, rest: { type: 'boolean', default: false } },
-    allowPositionals: true,
-  });
-  const missing = whatIsMissing();
-  if (missing.length > 0) console.log(`Skipped is what needs, and this machine lacks: ${missing.join('; ')}`);
-  const startedAt = Date.now();
-  const sum = { passed: 0, failed: 0 };
-  const summary = [];
-  const failures = [];
-  const steps = words.length > 0 ? { tests: jest(...words) } : stepsOf(values);
-  for (const [title, nodeArguments] of Object.entries(steps)) {
-    console.log(`\n${title}`);
-    const { passed, failed, skipped, named } = await countedRun(nodeArguments);
-    failures.push(...named);
-    summary.push(`${title}: ${passed} passed, ${failed} failed${skipped > 0 ? `, ${skipped} skipped` : ''}`);
-    sum.passed += passed;
-    sum.failed += failed;
+function selectSteps() {
+  const options = { system: { type: 'boolean' }, extended: { type: 'boolean' }, all: { type: 'boolean' } };
+  let parsed;
+  try {
+    parsed = parseArgs({ options, allowPositionals: true });
+  } catch (error) {
+    console.error(
+      `${error.message}\nUsage: npm test -- [--system] [--extended] [--all] | PATH... | --cluster`,
+    );
+    process.exit(2);
   }
-  if (failures.length > 0) console.log(`\nWhat failed\n${failures.join('\n')}`);
-  console.log(`\n${summary.join('\n')}\ntook ${clock(Date.now() - startedAt)}`);
-  console.log(`${sum.passed} passed, ${sum.failed} failed`);
-  process.exitCode = sum.failed === 0 && sum.passed > 0 ? 0 : 1;
+  const { values, positionals } = parsed;
+  if (positionals.length > 0) return { tests: () => jest(...positionals) };
+  const names = Object.keys(values.all ? tiers : values);
+  if (names.length === 0) return tiers.default;
+  for (const program of whatIsMissing()) console.log(`Skipping the tests that require ${program}`);
+  return Object.assign({}, ...names.map((name) => tiers[name]));
 }
 
-/** What is run, by its title: the arguments of Node.js. */
-function stepsOf({ all, rest }) {
-  if (!all && !rest) {
-    return {
-      tests: jest(`--testPathIgnorePatterns=${slowTests}`),
-      'simulation seeds': simulation('--seeds', seeds.share),
-    };
+async function runSteps(steps) {
+  const results = [];
+  for (const [title, step] of Object.entries(steps)) {
+    console.log(`\nRunning ${title}`);
+    const startedAt = Date.now();
+    results.push({ title, ...(await step()), seconds: Math.round((Date.now() - startedAt) / 1_000) });
   }
-  const skipped = rest ? seeds.share : 0;
+  const failures = results.flatMap((result) => result.failures).slice(0, maxListedFailures);
+  if (failures.length > 0) console.log(`\nFailures\n${failures.join('\n')}`);
+  console.log();
+  for (const result of results)
+    console.log(`${result.title}: ${formatCounts(result)} in ${result.seconds} s`);
+  const sum = (field) => results.reduce((total, result) => total + result[field], 0);
+  const total = { passed: sum('passed'), failed: sum('failed'), skipped: sum('skipped') };
+  console.log(formatCounts(total));
+  process.exitCode = total.failed === 0 && total.passed > 0 ? 0 : 1;
+}
+
+function formatCounts({ passed, failed, skipped }) {
+  return `${passed} passed, ${failed} failed${skipped > 0 ? `, ${skipped} skipped` : ''}`;
+}
+
+async function jest(...options) {
+  const directory = mkdtempSync(path.join(tmpdir(), 'kvorum-jest-'));
+  const file = path.join(directory, 'report.json');
+  const program = 'node_modules/jest/bin/jest.js';
+  const { code } = await runNode([program, ...options, '--forceExit', '--json', `--outputFile=${file}`]);
+  const report = existsSync(file) ? JSON.parse(readFileSync(file, 'utf8')) : undefined;
+  rmSync(directory, { recursive: true });
+  if (report === undefined) return crashed('jest', code);
+  const failed = report.numFailedTests + report.numRuntimeErrorTestSuites;
   return {
-    tests: rest ? jest(slowTests) : jest(),
-    'simulation seeds': simulation('--from', skipped + 1, '--seeds', seeds.all - skipped),
-    'fault profiles': simulation('--fault-profiles'),
-    'planted bugs': simulation('--planted-bugs', '--everywhere', '--share', 8, '--seeds', 600),
+    passed: report.numPassedTests,
+    failed: code === 0 ? failed : Math.max(failed, 1),
+    skipped: report.numPendingTests,
+    failures: report.testResults
+      .filter(({ status }) => status === 'failed')
+      .map(({ name }) => `FAILED ${path.relative('.', name)}`),
   };
 }
 
-function jest(...jestArguments) {
-  const program = path.join('node_modules', 'jest', 'bin', 'jest.js');
-  const reporter = path.resolve('scripts/test/jest-progress.mjs');
-  const sequencer = path.resolve('scripts/test/longest-first.mjs');
-  const nodeArguments = ['--experimental-vm-modules', '--disable-warning=ExperimentalWarning', program];
-  // These come last, since an option that takes a list would take the words after it too.
-  return [
-    ...nodeArguments,
-    ...jestArguments,
-    `--reporters=${reporter}`,
-    `--testSequencer=${sequencer}`,
-    '--forceExit',
-  ];
+async function simulate(...options) {
+  const program = 'dist/test/simulation/main.js';
+  const { code, output } = await runNode([program, ...options, '--workers', simulationThreads].map(String));
+  const counts = [...output.matchAll(/^(\d+) passed, (\d+) failed/gm)].at(-1);
+  if (counts === undefined) return crashed('the simulation', code);
+  return {
+    passed: Number(counts[1]),
+    failed: Math.max(Number(counts[2]), code === 0 ? 0 : 1),
+    skipped: 0,
+    failures: output.match(/^(?:seed \d+ )?FAILED .*$/gm) ?? [],
+  };
 }
 
-function simulation(...what) {
-  const threads = Math.min(availableParallelism(), threadsMax);
-  return [
-    path.join('dist', 'test', 'simulation', 'main.js'),
-    ...what.map(String),
-    '--workers',
-    String(threads),
-  ];
+function crashed(program, code) {
+  return { passed: 0, failed: 1, skipped: 0, failures: [`FAILED ${program} exited with code ${code}`] };
+}
+
+/** Runs Node.js, forwards its standard output, and resolves to that output and the exit code. */
+function runNode(nodeArguments) {
+  return new Promise((resolve, reject) => {
+    const child = spawn(process.execPath, nodeArguments, { stdio: ['inherit', 'pipe', 'inherit'] });
+    let output = '';
+    child.stdout.setEncoding('utf8').on('data', (chunk) => {
+      process.stdout.write(chunk);
+      output += chunk;
+    });
+    child.on('error', reject);
+    child.on('close', (code) => resolve({ code: code ?? 1, output }));
+  });
 }

@@ -1,77 +1,97 @@
-// Compiles to dist/ when a source is newer than the last build that succeeded.
-import { existsSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+// Transpiles the TypeScript sources to dist/ with esbuild, one output file per source file. The build does
+// not check types; `npm run check` does.
+import {
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  utimesSync,
+  writeFileSync,
+} from 'node:fs';
 import path from 'node:path';
-import { runQuietly } from './run-quietly.mjs';
+import { buildClientPackage, clientPackageIsStale } from './client-package.mjs';
 
-const skippedFolders = new Set(['node_modules', 'dist', 'coverage', 'docs', 'scripts', 'kvorum-data']);
+/** A change to one of these files invalidates every output file. */
+const configurationFiles = ['tsconfig.base.json', 'package-lock.json'];
+/** Jest runs test files from their sources, and declarations contain no code. */
+const sourceFile = /(?<!\.test|\.d)\.tsx?$/;
+/** The modification time of this file is the start of the last successful build. */
+const stampFile = 'dist/.built';
 
-/** Half of the work, and whoever starts a store needs none of it. */
-const forDevelopers = ['bench', 'monitoring', 'test'];
-/** What has to be built, and who says that it was. */
-const extents = {
-  all: { left: [], stamps: ['.built'] },
-  programs: { left: forDevelopers, stamps: ['.built-programs', '.built'] },
-};
-
-/** Whether a source is newer than the last build. `extent`: `all`, or `programs` for what runs a store. */
-export function isStale(root, extent = 'all') {
-  const { left, stamps } = extents[extent];
-  const built = stamps.map((name) => path.join(root, 'dist', name)).filter((stamp) => existsSync(stamp));
-  const builtAtMs = Math.max(0, ...built.map((stamp) => statSync(stamp).mtimeMs));
-  return newestChange(root, left) > builtAtMs;
+/** Returns whether a source file was added, changed or removed since the last successful build. */
+export function isStale(root) {
+  const { changed, orphans } = planBuild(root);
+  return changed.length > 0 || orphans.length > 0;
 }
 
-/** Throws an Error that carries the compiler's output. */
-export async function buildIfStale(root, extent = 'all') {
-  if (!isStale(root, extent)) return;
+/**
+ * Updates dist/ and the client package. Only changed source files are transpiled.
+ *
+ * @param root - The root directory of the repository.
+ * @throws Error with the compiler's messages if a source file has a syntax error.
+ */
+export async function buildIfStale(root) {
   const startedAt = new Date();
-  const { left, stamps } = extents[extent];
+  const { changed, orphans } = planBuild(root);
+  const rebuildsClient = [...changed, ...orphans].some((file) => /^(dist\/)?client\//.test(file));
+  for (const file of orphans) {
+    for (const name of [file, `${file}.map`]) rmSync(path.join(root, name), { force: true });
+  }
+  await Promise.all([
+    changed.length > 0 && transpile(root, changed),
+    (rebuildsClient || clientPackageIsStale(root)) && buildClientPackage(root),
+  ]);
+  if (changed.length === 0) return;
+  mkdirSync(path.join(root, 'dist'), { recursive: true });
+  writeFileSync(path.join(root, stampFile), '');
+  utimesSync(path.join(root, stampFile), startedAt, startedAt);
+}
+
+async function transpile(root, entryPoints) {
+  // Imported late, because this module is loaded before the packages are installed.
+  const { build } = await import('esbuild');
+  await build({
+    absWorkingDir: root,
+    entryPoints,
+    outdir: 'dist',
+    outbase: '.',
+    target: 'es2023',
+    sourcemap: true,
+    sourcesContent: false,
+    logLevel: 'silent',
+  });
+}
+
+/** Returns the source files to transpile and the output files whose source no longer exists. */
+function planBuild(root) {
+  // The change time also advances when a file is renamed or restored with an old modification time.
+  const changedAtMs = (file) => statSync(path.join(root, file), { throwIfNoEntry: false })?.ctimeMs ?? 0;
+  const builtAtMs = statSync(path.join(root, stampFile), { throwIfNoEntry: false })?.mtimeMs ?? 0;
   const { references } = JSON.parse(readFileSync(path.join(root, 'tsconfig.json'), 'utf8'));
-  const projects = references.map((one) => one.path).filter((one) => !left.includes(path.basename(one)));
-  const compiler = path.join(root, 'node_modules', 'typescript', 'bin', 'tsc');
-  const commandArguments = [compiler, '--build', '--pretty', 'false', ...projects];
-  const { code, output } = await runQuietly('Building', process.execPath, commandArguments, { cwd: root });
-  if (code !== 0) throw new Error(`the build failed.\n${output}`);
-  removeOrphans(root, path.join(root, 'dist'));
-  writeFileSync(path.join(root, 'dist', stamps[0]), `${startedAt.toISOString()}\n`);
+  const projects = references.map((reference) => path.posix.normalize(reference.path));
+  const configurations = [...configurationFiles, ...projects.map((project) => `${project}/tsconfig.json`)];
+  const rebuildsAll = configurations.some((file) => changedAtMs(file) >= builtAtMs);
+
+  const sources = projects.flatMap((project) => listFiles(root, project)).filter((f) => sourceFile.test(f));
+  const outputs = new Set(projects.flatMap((project) => listFiles(root, `dist/${project}`)));
+  const outputOf = (source) => `dist/${source.replace(/\.tsx?$/, '.js')}`;
+  const expected = new Set(sources.map(outputOf));
+  return {
+    changed: sources.filter(
+      (source) => rebuildsAll || !outputs.has(outputOf(source)) || changedAtMs(source) >= builtAtMs,
+    ),
+    orphans: [...outputs].filter((file) => file.endsWith('.js') && !expected.has(file)),
+  };
 }
 
-/**
- * The times of folders count too, since they tell of files that were removed or renamed; but not that of the
- * clone itself, where a store keeps its data and people try programs.
- */
-function newestChange(folder, left = []) {
-  let newest = 0;
-  for (const entry of readdirSync(folder, { withFileTypes: true })) {
-    const name = path.join(folder, entry.name);
-    const isSkipped =
-      skippedFolders.has(entry.name) || left.includes(entry.name) || entry.name.startsWith('.');
-    if (entry.isDirectory() && !isSkipped) {
-      newest = Math.max(newest, statSync(name).mtimeMs, newestChange(name));
-    } else if (entry.isFile() && isInput(entry.name)) {
-      newest = Math.max(newest, statSync(name).mtimeMs);
-    }
-  }
-  return newest;
-}
-
-function isInput(name) {
-  return /\.tsx?$/.test(name) || name.startsWith('tsconfig') || name === 'package-lock.json';
-}
-
-/**
- * The compiler leaves the output of a source that is gone; as a test, or by a forgotten import, it would live
- * on.
- */
-function removeOrphans(root, folder) {
-  for (const entry of readdirSync(folder, { withFileTypes: true })) {
-    const name = path.join(folder, entry.name);
-    if (entry.isDirectory()) {
-      removeOrphans(root, name);
-      continue;
-    }
-    const compiled = /^(.*?)(\.d\.ts|\.js|\.js\.map)$/.exec(path.relative(path.join(root, 'dist'), name));
-    const isSource = (extension) => existsSync(path.join(root, `${compiled?.[1]}${extension}`));
-    if (compiled !== null && !isSource('.ts') && !isSource('.tsx')) rmSync(name);
-  }
+/** Lists the files below a directory, relative to the root, except build output and installed packages. */
+function listFiles(root, directory) {
+  if (!existsSync(path.join(root, directory))) return [];
+  return readdirSync(path.join(root, directory), { withFileTypes: true }).flatMap((entry) => {
+    const name = `${directory}/${entry.name}`;
+    if (!entry.isDirectory()) return [name];
+    return entry.name === 'dist' || entry.name === 'node_modules' ? [] : listFiles(root, name);
+  });
 }

@@ -1,10 +1,9 @@
-// The parts of the style that neither the linter nor the formatter sees: names of files, the lines that open
-// a file, line width in comments and texts, leftovers, and names that must not appear in the repository.
+// Style checks that ESLint and Prettier do not cover: file names, header comments, leftover markers and
+// skipped tests.
 import { execFileSync } from 'node:child_process';
 import { existsSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 
-const lineWidthMax = 110;
 const kebabCase = /^[a-z0-9]+(-[a-z0-9]+)*(\.(test|slow|config|d))*\.(tsx?|mjs)$/;
 const vagueNames = new Set(['utils', 'util', 'helpers', 'helper', 'manager', 'common', 'misc', 'lib']);
 const leftover = /\b(?:TODO|FIXME|XXX)\b|@ts-ignore|@ts-nocheck|eslint-disable|prettier-ignore/;
@@ -40,10 +39,6 @@ export function faultsOf(file, text) {
   if (!file.endsWith('.test.ts') && !/^(#!.*\n)?(\/\*\*|\/\/|\/\*)/.test(text))
     say(1, 'a file opens with a few lines on its role');
   text.split('\n').forEach((line, index) => {
-    // A sentence for people is not broken for its length.
-    const isText = /^[^*/]*['"`]/.test(line);
-    if (line.length > lineWidthMax && !isText)
-      say(index + 1, `line of ${line.length} characters, at most ${lineWidthMax}`);
     if (leftover.test(line)) say(index + 1, 'a leftover or a silenced check');
     if (skippedTest.test(line) && file !== maySkip)
       say(index + 1, 'a test that is skipped, or that keeps others from running');

@@ -36,7 +36,7 @@ describe('the package', () => {
     `);
     expect(gzipBytes).toBeGreaterThan(1_000);
     expect(gzipBytes).toBeLessThanOrEqual(6 * 1024);
-    expect(inputs.filter((file) => !file.startsWith('dist/client/') && file !== '<stdin>')).toEqual([]);
+    expect(inputs.filter((file) => !file.startsWith('client/') && file !== '<stdin>')).toEqual([]);
   });
 
   it('adds at most 16 KB with all there is', async () => {

@@ -20,17 +20,17 @@ import type { WantedInstant } from '../../node/backup/store-at.js';
 import type { VerifyOptions } from '../../node/backup/verify.js';
 import type { Clock } from '../../node/ports.js';
 import { StoreRestorer } from '../../node/restore/store-restorer.js';
-import { decrypted, encryptTo, newPair } from '../../platform/age.js';
+import { decrypted, encryptTo } from '../../platform/age.js';
 import { identityVariable } from '../../platform/configuration/backup-identity-setting.js';
 import { historyOf, messageOf, restore, restorePrefix, suggestion, verify, work } from './archive-readers.js';
 import { eventually } from './cluster.js';
 import * as recorded from './recorded-archive.js';
 import type { FileKind, RecordedArchive } from './recorded-archive.js';
+import { pair } from '../support/age-key-pair.js';
 
 jest.setTimeout(300_000);
 
 const { latestData } = recorded;
-const pair = await newPair();
 const archives = {} as Record<'plaintext' | 'encrypted', RecordedArchive>;
 
 beforeAll(async () => {

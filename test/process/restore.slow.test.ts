@@ -9,15 +9,14 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, jest } from '@jest/globals';
 import { parseLogMarkName } from '../../core/backup/names.js';
-import { newPair } from '../../platform/age.js';
 import { identityVariable } from '../../platform/configuration/backup-identity-setting.js';
 import { eventually, ProcessCluster, sleep } from './cluster.js';
 import { CutWitness, epochOf } from './cut-witness.js';
+import { pair } from '../support/age-key-pair.js';
 
 jest.setTimeout(400_000);
 
 const programs = path.resolve(import.meta.dirname, '../..');
-const pair = await newPair();
 const shape = ['--workers', '4', '--partitions', '16', '--backup-encrypt-to', pair.recipient];
 let folder = '';
 const started: ProcessCluster[] = [];

@@ -22,8 +22,8 @@ const landmark = new RegExp(
   [
     /^\s*(?:\/?\*|\/\/).*$/,
     /^(?:export )?function (\w+)\(/,
-    /^ {4}(?:get |static )*(?!(?:if|for|while|switch)\b)(\w+)\(.*\{$/,
-    /\bholds\('([\w-]+)'\)/,
+    /^ {2}(?:get |static )*(?!(?:if|for|while|switch)\b)(\w+)\(.*\{$/,
+    /\bholds\("([\w-]+)"\)/,
   ]
     .map(({ source }) => source)
     .join('|'),
@@ -34,7 +34,7 @@ export function findPlaces(): Place[] {
   const files = readdirSync(compiled, { recursive: true, encoding: 'utf8' });
   return files
     .map((file) => file.split(path.sep).join('/'))
-    .filter((file) => file.endsWith('.js') && !file.startsWith('test/'))
+    .filter((file) => file.endsWith('.js') && !/^(test|client)\//.test(file))
     .sort()
     .flatMap((file) => placesIn(file, readFileSync(path.join(compiled, file), 'utf8')));
 }

@@ -5,7 +5,7 @@ import { entryContent } from '../../core/protocol/entry.js';
 import type { Store } from '../../node/storage/open-store.js';
 import { bytesOf, textOf } from './entries.js';
 import { open, read } from './folder.js';
-import { writtenPartitions, writtenValue } from './storage-program.js';
+import { writtenPartitions, writtenValue } from './written-values.js';
 
 export const program = fileURLToPath(new URL('./storage-program.js', import.meta.url));
 

@@ -12,8 +12,8 @@ import { verifyTarget } from '../../node/backup/verify.js';
 import { newPair } from '../../platform/age.js';
 import { ArchivedTable } from './archived-table.js';
 import { textOf } from './entries.js';
+import { pair } from '../support/age-key-pair.js';
 
-const pair = await newPair();
 const opened: ArchivedTable[] = [];
 afterEach(() => opened.splice(0).forEach((source) => source.close()));
 

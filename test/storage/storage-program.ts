@@ -10,12 +10,7 @@ import { append, entry, promise, sync } from './entries.js';
 import { apply, checkpoint, open, submitDone } from './folder.js';
 import { alternateStrategies } from './commit-strategies.js';
 import type { Store } from '../../node/storage/open-store.js';
-
-export const writtenPartitions = [1, 2, 3, 4];
-
-export function writtenValue(partition: number, seq: number): string {
-  return `${partition}:${seq}:`.repeat(1 + (seq % 60));
-}
+import { writtenPartitions, writtenValue } from './written-values.js';
 
 function say(line: string): void {
   writeSync(1, `${line}\n`);

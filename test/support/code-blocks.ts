@@ -1,6 +1,7 @@
 /** Extracts code blocks from the documentation, with the same parser as the documentation lint. */
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
+import { loadScript } from './scripts.js';
 
 export interface CodeBlock {
   /** Number of the block's first line in the document. */
@@ -12,9 +13,10 @@ export interface CodeBlock {
 
 export const repositoryRoot = path.resolve(import.meta.dirname, '../../..');
 
-export const { codeBlocks, shellBlocks } = (await import(
-  path.join(repositoryRoot, 'scripts/lint/shell-commands.mjs')
-)) as Record<'codeBlocks' | 'shellBlocks', (text: string) => CodeBlock[]>;
+export const { codeBlocks, shellBlocks } = loadScript('lint/shell-commands.mjs') as Record<
+  'codeBlocks' | 'shellBlocks',
+  (text: string) => CodeBlock[]
+>;
 
 /** Returns the text of a file, given by its path in the repository. */
 export function readRepositoryFile(file: string): string {

@@ -1,51 +1,82 @@
-import { mkdirSync, mkdtempSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
+/** The incremental build behind `npm start`, run on a minimal repository. */
+import { execFileSync } from 'node:child_process';
+import {
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterEach, beforeEach, expect, it } from '@jest/globals';
+import { loadScript } from '../../support/scripts.js';
 
-const script = path.resolve(import.meta.dirname, '../../../../scripts/bootstrap/build.mjs');
-const { isStale } = (await import(script)) as {
-  isStale: (root: string, extent?: 'all' | 'programs') => boolean;
-};
-let folder = '';
+const { isStale } = loadScript('bootstrap/build.mjs') as { isStale: (root: string) => boolean };
+const script = new URL('../../../../scripts/bootstrap/build.mjs', import.meta.url).href;
+let root = '';
 
-/** All of it older than the build. */
+const inRoot = (name: string) => path.join(root, name);
+
+function write(name: string, text: string): void {
+  mkdirSync(path.dirname(inRoot(name)), { recursive: true });
+  writeFileSync(inRoot(name), text);
+}
+
+function build(): void {
+  const code = `await (await import(${JSON.stringify(script)})).buildIfStale(${JSON.stringify(root)})`;
+  execFileSync(process.execPath, ['--input-type=module', '--eval', code], { stdio: 'pipe' });
+}
+
 beforeEach(() => {
-  folder = mkdtempSync(path.join(tmpdir(), 'kvorum-build-'));
-  for (const name of ['core', 'dist']) mkdirSync(path.join(folder, name));
-  for (const name of ['core/hash.ts', 'core/old.ts', 'tsconfig.json'])
-    writeFileSync(path.join(folder, name), '');
-  const past = new Date(Date.now() - 60_000);
-  for (const name of ['core/hash.ts', 'core/old.ts', 'core', 'tsconfig.json'])
-    utimesSync(path.join(folder, name), past, past);
-  writeFileSync(path.join(folder, 'dist/.built'), '');
-  const built = new Date(Date.now() - 30_000);
-  utimesSync(path.join(folder, 'dist/.built'), built, built);
+  root = mkdtempSync(path.join(tmpdir(), 'kvorum-build-'));
+  write('tsconfig.json', JSON.stringify({ references: [{ path: './core' }] }));
+  write('core/hash.ts', 'export const hash: number = 1;');
+  write('core/ring.ts', 'export const ring = 2;');
+  // An up-to-date client package, which these tests do not need.
+  for (const name of ['client/package.json', 'client/dist/package.json', 'dist/client/package.json'])
+    write(name, '{}');
+  build();
 });
-afterEach(() => rmSync(folder, { recursive: true, force: true }));
+afterEach(() => rmSync(root, { recursive: true, force: true }));
 
-it('a store and programs that are tried in a clone do not make it build again', () => {
-  mkdirSync(path.join(folder, 'kvorum-data'));
-  writeFileSync(path.join(folder, 'greeting.mjs'), '');
-  expect(isStale(folder)).toBe(false);
+it('ignores data directories, user scripts and test files', () => {
+  write('kvorum-data/ring.json', '{}');
+  write('greeting.mjs', '');
+  write('core/hash.test.ts', '');
+  expect(isStale(root)).toBe(false);
+});
+
+it('transpiles only the changed source file', () => {
+  const before = statSync(inRoot('dist/core/ring.js')).mtimeMs;
+  write('core/hash.ts', 'export const hash: number = 7;');
+  expect(isStale(root)).toBe(true);
+  build();
+  expect(readFileSync(inRoot('dist/core/hash.js'), 'utf8')).toContain('export const hash = 7;');
+  expect(statSync(inRoot('dist/core/ring.js')).mtimeMs).toBe(before);
+  expect(isStale(root)).toBe(false);
+});
+
+it('removes the output of a source file that replaced another one', () => {
+  renameSync(inRoot('core/ring.ts'), inRoot('core/hash.ts'));
+  build();
+  expect(existsSync(inRoot('dist/core/ring.js'))).toBe(false);
+  expect(readFileSync(inRoot('dist/core/hash.js'), 'utf8')).toContain('ring = 2');
 });
 
 it.each([
-  ['is changed', () => writeFileSync(path.join(folder, 'core/hash.ts'), 'new')],
-  ['is removed', () => rmSync(path.join(folder, 'core/old.ts'))],
-  ['has other settings', () => writeFileSync(path.join(folder, 'tsconfig.json'), '{}')],
-])('a source that %s is built', (_what, change) => {
+  ['an output file is deleted', () => rmSync(inRoot('dist/core/hash.js'))],
+  ['the compiler options change', () => write('core/tsconfig.json', '{}')],
+])('is stale after %s', (_case, change) => {
   change();
-  expect(isStale(folder)).toBe(true);
+  expect(isStale(root)).toBe(true);
 });
 
-it('whoever starts a store waits for no tests to be built', () => {
-  const built = path.join(folder, 'dist/.built');
-  mkdirSync(path.join(folder, 'test'));
-  writeFileSync(path.join(folder, 'test/hash.test.ts'), '');
-  expect([isStale(folder), isStale(folder, 'programs')]).toEqual([true, false]);
-  rmSync(built);
-  expect(isStale(folder, 'programs')).toBe(true);
-  writeFileSync(path.join(folder, 'dist/.built-programs'), '');
-  expect([isStale(folder), isStale(folder, 'programs')]).toEqual([true, false]);
+it('reports a syntax error with its location and stays stale', () => {
+  write('core/hash.ts', 'export const = ;');
+  expect(build).toThrow(/core\/hash\.ts:1/);
+  expect(isStale(root)).toBe(true);
 });

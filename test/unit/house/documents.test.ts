@@ -1,13 +1,14 @@
 /** What `npm run check` says of documents: links that lead nowhere, and commands that cannot be pasted. */
 import path from 'node:path';
 import { describe, expect, it } from '@jest/globals';
+import { loadScript } from '../../support/scripts.js';
 
 interface DocumentsLint {
   pageFaults: (root: string, file: string, text: string) => string[];
 }
 
 const root = path.resolve(import.meta.dirname, '../../../..');
-const { pageFaults } = (await import(path.join(root, 'scripts/lint/documents.mjs'))) as DocumentsLint;
+const { pageFaults } = loadScript('lint/documents.mjs') as DocumentsLint;
 
 const faultsOf = (...lines: string[]) => pageFaults(root, 'docs/testing.md', lines.join('\n'));
 const faultsOfCommands = (...lines: string[]) => faultsOf('```sh', ...lines, '```');

@@ -3,6 +3,7 @@ import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from '@jest/globals';
+import { loadScript } from '../../support/scripts.js';
 
 interface Headers {
   withSoundHeaders: <T>(
@@ -11,8 +12,7 @@ interface Headers {
   ) => Promise<T>;
 }
 
-const file = new URL('../../../../scripts/bootstrap/headers.mjs', import.meta.url).href;
-const { withSoundHeaders } = (await import(file)) as Headers;
+const { withSoundHeaders } = loadScript('bootstrap/headers.mjs') as Headers;
 const wrapFile = path.join('include', 'node', 'node_object_wrap.h');
 const before = 'class ObjectWrap {\n  ObjectWrap() {\n    refs_ = 0;\n  }\n  void Wrap() {}\n};\n';
 const since = before.replace('    refs_ = 0;\n', '    refs_ = 0;\n    AddCleanupHook();\n');

@@ -100,7 +100,6 @@ describe('the style check', () => {
     ['core/ring-utils.ts', '// Role.\n'],
     ['core/manager/ring.ts', '// Role.\n'],
     ['core/ring.ts', 'export const ring = 1;\n'],
-    ['core/ring.ts', `// Role.\n// ${'x'.repeat(120)}\n`],
     ['core/ring.ts', `// Role.\n// ${['TO', 'DO'].join('')}: later\n`],
     ['test/ring.test.ts', `// Role.\nit.${['sk', 'ip'].join('')}('x', () => undefined);\n`],
   ])('refuses %s holding %j', (file, text) => {

@@ -6,11 +6,11 @@ import path from 'node:path';
 import { afterAll, describe, expect, it } from '@jest/globals';
 import { decrypted, encryptTo, identitiesIn, isRecipient, newPair } from '../../../platform/age.js';
 import { itWith } from '../../support/needs.js';
+import { pair } from '../../support/age-key-pair.js';
 
 const folder = mkdtempSync(path.join(tmpdir(), 'kvorum-age-'));
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
-const pair = await newPair();
 const { recipient } = pair;
 const identities = [pair.identity];
 const pieceBytes = 64 * 1024;
@@ -94,10 +94,11 @@ describe('a file of age', () => {
 });
 
 describe('a key of age', () => {
-  it('is read from a file with comments', () => {
-    expect(identitiesIn(`# created: today\r\n\n  ${pair.identity}\r\n`)).toEqual([pair.identity]);
-    expect(pair.identity).toMatch(/^AGE-SECRET-KEY-1[02-9AC-HJ-NP-Z]{58}$/);
-    expect(pair.recipient).toMatch(/^age1[02-9ac-hj-np-z]{58}$/);
+  it('is read from a file with comments', async () => {
+    const generated = await newPair();
+    expect(identitiesIn(`# created: today\r\n\n  ${generated.identity}\r\n`)).toEqual([generated.identity]);
+    expect(generated.identity).toMatch(/^AGE-SECRET-KEY-1[02-9AC-HJ-NP-Z]{58}$/);
+    expect(generated.recipient).toMatch(/^age1[02-9ac-hj-np-z]{58}$/);
   });
 
   it.each([

@@ -1,32 +1,32 @@
+import { execFileSync } from 'node:child_process';
 import { describe, expect, it } from '@jest/globals';
 import { ruleTexts } from '../../../core/rules.js';
 import { placesIn } from '../../simulation/places.js';
-import { findPlantedBugs, nameOf, plant } from '../../simulation/planted-bugs.js';
-import { runSeed } from '../../simulation/run.js';
+import { findPlantedBugs, nameOf } from '../../simulation/planted-bugs.js';
 import { isWhole, shareOfDay } from '../../simulation/bug-search.js';
 
 const text = `
-/** Asks holds('ack-after-durable'), but only in words. */
+/** Asks holds("ack-after-durable"), but only in words. */
 export function first(a) {
-    if (a && holds('ack-after-durable'))
-        return !holds('voters-only') || holds('ack-after-durable');
-    // Nor does holds('ack-after-durable') here.
+  if (a && holds("ack-after-durable"))
+    return !holds("voters-only") || holds("ack-after-durable");
+  // Nor does holds("ack-after-durable") here.
 }
 class Any {
-    second(a, b) {
-        while (holds('voters-only')) {
-        }
+  second(a, b) {
+    while (holds("voters-only")) {
     }
+  }
 }`;
 
 describe('planted bugs', () => {
   it('are found in the text of compiled files, comments left out', () => {
     const places = placesIn('core/any.js', text).map(({ rule, name, position }) => [rule, name, position]);
     expect(places).toEqual([
-      ['ack-after-durable', 'core/any first', 'core/any.js:4:14'],
-      ['voters-only', 'core/any first', 'core/any.js:5:17'],
-      ['ack-after-durable', 'core/any first 2', 'core/any.js:5:41'],
-      ['voters-only', 'core/any second', 'core/any.js:10:16'],
+      ['ack-after-durable', 'core/any first', 'core/any.js:4:12'],
+      ['voters-only', 'core/any first', 'core/any.js:5:13'],
+      ['ack-after-durable', 'core/any first 2', 'core/any.js:5:37'],
+      ['voters-only', 'core/any second', 'core/any.js:10:12'],
     ]);
   });
 
@@ -47,14 +47,23 @@ describe('planted bugs', () => {
   });
 
   it('break a rule where they were planted and nowhere else', () => {
-    const early = findPlantedBugs().filter(({ rule }) => rule === 'ack-after-durable');
-    const found = early.map((bug) => [
-      nameOf(bug),
-      runSeed({ seed: 1, plant: () => plant(bug) }).failure?.found,
-    ]);
+    // A mutation is identified by its position in the transpiled code, so this runs outside Jest.
+    const moduleUrl = (name: string) => JSON.stringify(new URL(name, import.meta.url).href);
+    const code = `
+      import { findPlantedBugs, nameOf, plant } from ${moduleUrl('../../simulation/planted-bugs.js')};
+      import { runSeed } from ${moduleUrl('../../simulation/run.js')};
+      const found = [];
+      for (const bug of findPlantedBugs().filter(({ rule }) => rule === 'ack-after-durable')) {
+        const { failure } = await runSeed({ seed: 1, plant: () => plant(bug) });
+        found.push([nameOf(bug), failure?.found ?? null]);
+      }
+      console.log(JSON.stringify(found));`;
+    const found: unknown = JSON.parse(
+      execFileSync(process.execPath, ['--input-type=module', '--eval', code], { encoding: 'utf8' }),
+    );
     expect(found).toEqual([
       ['ack-after-durable everywhere', 'invariant'],
-      ['ack-after-durable in core/replication/backup/log-receiver take', undefined],
+      ['ack-after-durable in core/replication/backup/log-receiver take', null],
       ['ack-after-durable in core/replication/backup/log-receiver take 2', 'invariant'],
     ]);
   });
