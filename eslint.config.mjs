@@ -54,6 +54,23 @@ export default defineConfig(
     },
   },
   {
+    // The service layer and the key restore are independent of the protocol.
+    files: ['node/{service,restore}/**/*.ts'],
+    rules: {
+      'no-restricted-imports': [
+        'error',
+        {
+          patterns: [
+            {
+              regex: '(^|/)(api|http)/|^(express|node:(https?|http2|net|tls))$',
+              message: 'HTTP belongs in node/api, which parses requests and formats results.',
+            },
+          ],
+        },
+      ],
+    },
+  },
+  {
     // A describe block is a list of tests, not a function that someone reads from top to bottom.
     files: ['test/**/*.test.ts'],
     rules: { 'max-lines-per-function': 'off' },

@@ -35,6 +35,11 @@ import type { Watched } from './watch/watch-index.js';
 
 export type { Clock };
 
+export interface Timers {
+  /** Calls `run` once after `delayMs`. Returns a function that cancels the call. */
+  after(delayMs: number, run: () => void): () => void;
+}
+
 /** The append-only log file. Everything passes its one writer in the order of the calls. */
 export interface Log {
   /** Results come when all commands are durable, in order. An I/O error ends the process instead. */

@@ -4,6 +4,7 @@
 import type { Server } from 'node:net';
 import type { Limits } from '../../core/limits.js';
 import type { LatencyHistory } from '../../core/snapshot/latency-history.js';
+import { systemTimers } from '../../platform/time/clock.js';
 import type { Clock } from '../../platform/time/clock.js';
 import { BrowserGuard } from '../../platform/http/browser-guard.js';
 import { LocalDoor } from '../../platform/http/pod-door.js';
@@ -22,7 +23,8 @@ import { defaultBounds } from './http/bounds.js';
 import type { HttpBounds } from './http/bounds.js';
 import { ClientTls } from './http/client-tls.js';
 import { HttpServer } from './http/server.js';
-import type { Store } from '../ports.js';
+import type { Store, Timers } from '../ports.js';
+import { KvService } from '../service/kv-service.js';
 import { FailureLog } from './request-identity.js';
 import { createViewsApp } from './status-routes.js';
 import type { Views } from '../status/status-view.js';
@@ -34,6 +36,8 @@ export interface ApiOptions extends Doors {
   probes: Probes;
   limits: Limits;
   clock: Clock;
+  /** Times out requests that wait. Defaults to the system's timers. */
+  timers?: Timers;
   logger: Logger;
   metrics: Metrics;
   latency: LatencyHistory;
@@ -84,14 +88,25 @@ export function createApi(options: ApiOptions): Api {
   let crowdedToldAt = -Infinity;
   const failures = new FailureLog(logger, clock);
   const requests = new ApiMetrics(metrics);
+  const { timers = systemTimers } = options;
+  const service = new KvService({
+    store,
+    limits,
+    clock,
+    timers,
+    latency,
+    authorizer: gate,
+    metrics: requests,
+  });
   const http = new HttpServer({
     routes: new ServedRoutes(options.routes ?? dataRoutes, {
+      service,
       store,
       limits,
       clock,
       metrics: requests,
-      latency,
     }),
+    service,
     refused: (method, status) => requests.counted(method, status),
     others: createViewsApp({ ...options, store, faults, guard, gate, door, keyBytesMax: limits.keyBytesMax }),
     clock,

@@ -1,16 +1,9 @@
-/**
- * All that the interface can be asked, as its endpoints understand it. What a call touches or reveals is told
- * by `access/needs.ts`, which has to know each of them.
- */
-import type { BatchCall } from './batch/batch-endpoint.js';
-import type { HistoryCall } from './history/history-endpoint.js';
-import type { ExportCall } from './keys/export-endpoint.js';
-import type { ListCall } from './keys/range-call.js';
-import type { KvCall } from './kv-call.js';
-import type { ClaimCall } from './queues/claim-call.js';
-import type { TransactionCall } from './transactions/transaction-endpoint.js';
-import type { WatchCall } from './watch/watch-call.js';
+/** Every request of the API that is authorized. `access/needs.ts` returns the permissions for each. */
 import type { Operation } from '../../core/protocol/operation.js';
+import type { Command } from '../service/commands.js';
+import type { ExportCall } from './keys/export-endpoint.js';
+import type { ClaimCall } from './queues/claim-call.js';
+import type { WatchCall } from './watch/watch-call.js';
 
 /** An import itself names no key: each of its rows is a call of its own. */
 export type ImportCall = { type: 'import' } | { type: 'row'; operation: Operation };
@@ -21,6 +14,4 @@ export type ViewCall =
   /** Where a key lives. `isOwn`: as another worker asks for its client. */
   | { type: 'explain'; key: Uint8Array; isOwn: boolean };
 
-export type Call =
-  | (KvCall | HistoryCall | ListCall | ExportCall | WatchCall | BatchCall)
-  | (TransactionCall | ClaimCall | ImportCall | ViewCall);
+export type Call = Command | ExportCall | WatchCall | ClaimCall | ImportCall | ViewCall;

@@ -5,7 +5,6 @@
  */
 import { KvorumError } from '../../core/errors.js';
 import type { Limits } from '../../core/limits.js';
-import type { LatencyHistory } from '../../core/snapshot/latency-history.js';
 import type { Clock } from '../../platform/time/clock.js';
 import type { ApiMetrics } from './api-metrics.js';
 import type { Call } from './calls.js';
@@ -32,14 +31,15 @@ import { WatchEndpoint } from './watch/watch-endpoint.js';
 import { KvEndpoint } from './kv-endpoint.js';
 import { ClaimEndpoint } from './queues/claim-endpoint.js';
 import type { Store } from '../ports.js';
+import type { KvService } from '../service/kv-service.js';
 
 /** What endpoints are made of. */
 export interface DataServices {
+  service: KvService;
   store: Store;
   limits: Limits;
   clock: Clock;
   metrics: ApiMetrics;
-  latency: LatencyHistory;
 }
 
 export interface DataRoute {
@@ -50,21 +50,28 @@ export interface DataRoute {
   endpoint(services: DataServices): Endpoint;
 }
 
-const keys = ({ store, limits, clock, metrics, latency }: DataServices) =>
-  new KvEndpoint(store, limits, clock, metrics, latency);
+const keys = ({ service, limits }: DataServices) => new KvEndpoint(service, limits);
 
 export const dataRoutes: readonly DataRoute[] = [
-  { path: '/v1/batch', contract: batchOperations, endpoint: (services) => new BatchEndpoint(services) },
-  { path: '/v1/keys', contract: listOperations, endpoint: (services) => new ListEndpoint(services) },
+  {
+    path: '/v1/batch',
+    contract: batchOperations,
+    endpoint: ({ service, limits }) => new BatchEndpoint(service, limits),
+  },
+  { path: '/v1/keys', contract: listOperations, endpoint: ({ service }) => new ListEndpoint(service) },
   {
     path: '/v1/txn',
     contract: transactionOperations,
-    endpoint: (services) => new TransactionEndpoint(services),
+    endpoint: ({ service, limits }) => new TransactionEndpoint(service, limits),
   },
   { path: '/v1/claim', contract: claimOperations, endpoint: (services) => new ClaimEndpoint(services) },
   { path: '/v1/watch', contract: watchOperations, endpoint: (services) => new WatchEndpoint(services) },
   { path: '/v1/export', contract: exportOperations, endpoint: (services) => new ExportEndpoint(services) },
-  { path: '/v1/history', contract: historyOperations, endpoint: (services) => new HistoryEndpoint(services) },
+  {
+    path: '/v1/history',
+    contract: historyOperations,
+    endpoint: ({ service }) => new HistoryEndpoint(service),
+  },
   { path: '/v1/kv', contract: keyOperations(queryKey, ''), endpoint: keys },
   { path: '/v1/kv/{key}', contract: keyOperations(pathKey, 'ByPath'), endpoint: keys },
 ];

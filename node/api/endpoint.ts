@@ -1,36 +1,31 @@
-/** What the calls of a path ask of whoever serves them, whatever reads and writes the sockets. */
+/** The interface between HTTP connections and the routes of the data API. */
 import type { KvorumError } from '../../core/errors.js';
+import type { Reply } from '../../platform/http/reply.js';
+import type { Caller } from '../service/operation.js';
 import type { Call } from './calls.js';
 import type { RequestHead } from './http/request-head.js';
 import type { SplitTarget } from './key-path.js';
-import type { Reply } from '../../platform/http/reply.js';
 
-/** Whoever waits for the answer. */
-export interface Client {
-  /** Nobody reads the answer any more, or nothing else is asked for. */
-  readonly isGone: boolean;
-  /** Of a request that waits: `end` is called if the client loses the right to it, and answers it. */
-  whenBarred(end: () => void): void;
-}
+/** The client of a request that waits. */
+export type Client = Pick<Caller, 'isGone' | 'whenBarred'>;
 
-/** `Asked`: what it has understood of a request, kept until the body is there. */
-export interface Endpoint<Asked extends Call = Call> {
-  /** Of a request. What is larger is refused, if it can be before it has arrived. */
+/** Parses the requests of one route and formats their responses. */
+export interface Endpoint<Request extends Call = Call> {
+  /** True if `perform` passes the request to `KvService.execute`, which then authorizes and audits it. */
+  readonly executesCommands?: boolean;
+  /** Larger request bodies are rejected, if possible before they are read. */
   readonly bodyBytesMax: number;
   bodyTooLarge(): KvorumError;
-  /** Throws `KvorumError` if the request can be refused before its body is read. */
-  accept(head: RequestHead, target: SplitTarget): Asked;
-  /**
-   * Of calls whose body names keys: the call with all that is in it. Throws `KvorumError`. Nothing is
-   * performed before it is known that the client may do all of it.
-   */
-  complete?(call: Asked, body: Uint8Array): Asked;
-  /** `body` is whole, and must not change afterwards. `respond` is called exactly once. */
+  /** Parses the request head. Throws `KvorumError` if the request can be rejected before its body is read. */
+  accept(head: RequestHead, target: SplitTarget): Request;
+  /** Parses a body that names keys. The returned request is authorized again. Throws `KvorumError`. */
+  complete?(request: Request, body: Uint8Array): Request;
+  /** Performs the request and calls `respond` exactly once. `body` must not change afterwards. */
   perform(
     method: string,
-    call: Asked,
+    request: Request,
     body: Uint8Array,
     respond: (reply: Reply) => void,
-    client: Client,
+    caller: Caller,
   ): void;
 }

@@ -116,7 +116,8 @@ export function parseQuery(query: string, known: readonly string[]): ReadonlyMap
   if (query === '') return noParameters;
   const parameters = new Map<string, string>();
   for (const [name, values] of parseQueryLists(query, known)) {
-    if (values.length > 1) throw new KvorumError('malformed-query', `${name} is given more than once`);
+    if (values.length > 1)
+      throw new KvorumError('malformed-query', `Nothing was applied: ${name} is given more than once.`);
     parameters.set(name, values[0] ?? '');
   }
   return parameters;
@@ -143,7 +144,10 @@ export function parseQueryLists(query: string, known: readonly string[]): Readon
   if (unknown.length > 0) {
     const names = unknown.map((name) => JSON.stringify(name)).join(', ');
     const allowed = known.length === 0 ? 'this request takes none' : `known are ${known.join(', ')}`;
-    throw new KvorumError('unknown-parameter', `unknown query parameters: ${names}; ${allowed}`);
+    throw new KvorumError(
+      'unknown-parameter',
+      `Nothing was applied: unknown query parameters: ${names}; ${allowed}`,
+    );
   }
   return parameters;
 }

@@ -1,18 +1,18 @@
-/** What the store answered, as HTTP. */
+/** Formats the results of single-key commands as HTTP responses. */
 import { Buffer } from 'node:buffer';
-import { unreachable } from '../../core/assert.js';
 import type { ErrorCode } from '../../core/errors.js';
-import type {
-  NotApplied,
-  NotAppliedReason,
-  ReadOutcome,
-  Version,
-  WriteOutcome,
-} from '../../core/protocol/operation.js';
-import { formatVersion, isListed } from '../service/versions.js';
-import type { ReadCall, WriteCall } from './kv-call.js';
+import type { NotApplied, NotAppliedReason, Version } from '../../core/protocol/operation.js';
 import { asciiJson, problemReply } from '../../platform/http/reply.js';
 import type { Reply } from '../../platform/http/reply.js';
+import type { DeleteCommand } from '../service/operations/delete.js';
+import type { GetVersionCommand, GetVersionResult } from '../service/operations/get-version.js';
+import type { GetResult, ReadResult } from '../service/operations/get.js';
+import type { PutCommand, PutResult } from '../service/operations/put.js';
+import type { RenewCommand } from '../service/operations/renew.js';
+import type { Applied, PreconditionFailed } from '../service/store-operations.js';
+import { formatVersion } from '../service/versions.js';
+
+type WriteCommand = PutCommand | DeleteCommand | RenewCommand;
 
 const errorCodes: Record<NotAppliedReason, ErrorCode> = {
   moved: 'unavailable',
@@ -24,17 +24,29 @@ const errorCodes: Record<NotAppliedReason, ErrorCode> = {
   idempotencyConflict: 'idempotency-key-reused',
 };
 
-/**
- * Values are anybody's: browsers must neither guess what they are, nor run them with this origin's rights,
- * nor hand them to another page.
- */
+/** Explains the failed preconditions that a request does not state explicitly. */
+export const causeTexts: Record<NonNullable<PreconditionFailed['cause']>, string> = {
+  noOwner: 'the key that `with` names does not exist, or one of the two keys depends on a third',
+  nothingToKeep: 'ttl=keep requires an existing key, but the key does not exist or has expired',
+  nothingToRenew: 'the key has no TTL or claim that can be renewed',
+};
+
+export const lockLostText =
+  'An earlier attempt with this Idempotency-Key acquired the lock, but the key has expired or changed since.';
+
+/** Values are untrusted: browsers must not sniff their type, run them in this origin or share them. */
 const valueFields =
   'X-Content-Type-Options: nosniff\r\nContent-Security-Policy: sandbox\r\n' +
   'Cross-Origin-Resource-Policy: same-origin\r\nCache-Control: no-cache\r\n';
-const noFields: readonly string[] = [];
 
+/** Returns the error code for a request that the store did not apply. */
 export function errorCodeOf(reason: NotAppliedReason): ErrorCode {
   return errorCodes[reason];
+}
+
+/** Decodes a key. */
+export function textOf(bytes: Uint8Array): string {
+  return (bytes instanceof Buffer ? bytes : Buffer.from(bytes)).toString();
 }
 
 function notApplied(outcome: NotApplied, what: string): Reply {
@@ -45,79 +57,100 @@ function tagHeaders(version: Version | null): string[] {
   return version === null ? [] : ['ETag', `"${formatVersion(version)}"`];
 }
 
-export function writeReply(call: WriteCall, outcome: WriteOutcome): Reply {
-  const { operation } = call;
-  switch (outcome.type) {
-    case 'applied':
-      return operation.type === 'put' ? receipt(call, outcome) : deleted(outcome);
+function withWaited(reply: Reply, waitedMs: number | undefined): Reply {
+  if (waitedMs !== undefined) reply.headers.push('Kvorum-Waited', (Math.floor(waitedMs) / 1_000).toFixed(3));
+  return reply;
+}
+
+/** Formats the result of a put, delete or renewal. */
+export function writeReply(command: WriteCommand, result: PutResult): Reply {
+  if (result.type !== 'applied') return withWaited(writeFailure(result), result.waitedMs);
+  return command.type === 'delete'
+    ? deleted(result)
+    : withWaited(receipt(command.key, result), result.waitedMs);
+}
+
+function writeFailure(result: Exclude<PutResult, { type: 'applied' }>): Reply {
+  switch (result.type) {
     case 'preconditionFailed': {
-      const { current } = outcome;
-      const now = current === null ? 'it does not exist' : `its version is "${formatVersion(current)}"`;
-      const detail = `Nothing was applied: the key does not meet the condition; ${now}.`;
-      return problemReply('precondition-failed', detail, tagHeaders(current));
+      const { current, cause } = result;
+      const state = current === null ? 'it does not exist' : `its version is "${formatVersion(current)}"`;
+      const reason =
+        cause === undefined ? `the key does not meet the condition; ${state}` : causeTexts[cause];
+      return problemReply('precondition-failed', `Nothing was applied: ${reason}.`, tagHeaders(current));
     }
     case 'absent':
-    case 'unchanged':
       return problemReply('key-not-found', 'Nothing was applied: there was nothing to delete.');
+    case 'lockLost':
+      return problemReply('lease-over', lockLostText);
     case 'notApplied':
-      return notApplied(outcome, 'Nothing was applied');
+      return notApplied(result, 'Nothing was applied');
     case 'unknown':
       return problemReply(
         'outcome-unknown',
-        `The write may or may not have been applied: ${outcome.reason}. ` +
+        `The write may or may not have been applied: ${result.reason}. ` +
           'Read the key, or repeat the request with a precondition or, if it had one, ' +
           'with the same Idempotency-Key.',
       );
-    default:
-      return unreachable(outcome);
   }
 }
 
-type Applied = Extract<WriteOutcome, { type: 'applied' }>;
-
-/** Nothing that is encoded in a path, and nothing that JSON would escape. */
-const plainKey = /^[!$&-[\]-~]+$/;
-
-function keyAsJson({ operation: { key }, encodedKey }: WriteCall): string {
-  if (plainKey.test(encodedKey)) return `"${encodedKey}"`;
-  return asciiJson(Buffer.from(key.buffer, key.byteOffset, key.length).toString('utf8'));
-}
-
-function receipt(call: WriteCall, outcome: Applied): Reply {
-  const { version, partition, acks } = outcome;
+/** Returns the response to an applied write of one key. It is assembled by hand, because it is hot. */
+export function receipt(key: Uint8Array, result: Applied): Reply {
+  const { version, partition, acks, expiresInMs, heldForMs } = result;
   const text = formatVersion(version);
+  const expiresIn = expiresInMs === undefined ? '' : `,"expiresIn":${expiresInMs / 1_000}`;
+  const heldFor = heldForMs === undefined ? '' : `,"heldFor":${heldForMs / 1_000}`;
   const body =
-    `{"key":${keyAsJson(call)},"version":"${text}","partition":${partition},` +
-    `"epoch":${version.epoch},"acks":${acks}}\n`;
+    `{"key":${asciiJson(textOf(key))},"version":"${text}","partition":${partition},` +
+    `"epoch":${version.epoch},"acks":${acks}${expiresIn}${heldFor}}\n`;
   return {
-    status: outcome.created ? 201 : 200,
-    headers: outcome.replayed ? ['Idempotency-Replayed', 'true'] : [],
+    status: result.created ? 201 : 200,
+    headers: result.replayed ? ['Idempotency-Replayed', 'true'] : [],
     fields: `Content-Type: application/json\r\nETag: "${text}"\r\n`,
     body,
   };
 }
 
-/** The version of the deletion: with `atLeast` a later read sees at least this. */
-function deleted(outcome: Applied): Reply {
-  const headers = ['Kvorum-Version', formatVersion(outcome.version)];
-  if (outcome.replayed) headers.push('Idempotency-Replayed', 'true');
+/** The response contains the version of the deletion, which a later read can pass as `atLeast`. */
+function deleted(result: Applied): Reply {
+  const headers = ['Kvorum-Version', formatVersion(result.version)];
+  if (result.replayed) headers.push('Idempotency-Replayed', 'true');
   return { status: 204, headers, body: '' };
 }
 
-export function readReply(call: ReadCall, outcome: ReadOutcome): Reply {
-  if (outcome.type === 'notApplied') return notApplied(outcome, 'The key could not be read');
-  const stale = outcome.staleMs === null ? noFields : ['Kvorum-Stale-Ms', String(Math.ceil(outcome.staleMs))];
-  const version = outcome.type === 'found' ? outcome.row.version : null;
-  if (call.ifMatch !== null && !isListed(call.ifMatch, version)) {
-    const detail = 'The key is not in the version that If-Match asks for.';
-    return problemReply('precondition-failed', detail, [...tagHeaders(version), ...stale]);
+/** Formats the result of a read. */
+export function getReply(_command: unknown, result: GetResult): Reply {
+  return withWaited(readReply(result), result.waitedMs);
+}
+
+/** Formats the result of a read of an earlier version. */
+export function getVersionReply({ version }: GetVersionCommand, result: GetVersionResult): Reply {
+  if (result.type !== 'noValue') return readReply(result);
+  const text = formatVersion(version);
+  if (result.cause === 'compacted')
+    return problemReply('history-gone', `The history does not reach back to ${text}.`);
+  const reason = result.cause === 'deleted' ? 'is a deletion' : 'was never a version of this key';
+  return problemReply('key-not-found', `There is no value: ${text} ${reason}.`);
+}
+
+function readReply(result: ReadResult): Reply {
+  if (result.type === 'notApplied') return notApplied(result, 'The key could not be read');
+  const headers = result.staleMs === null ? [] : ['Kvorum-Stale-Ms', String(Math.ceil(result.staleMs))];
+  if (result.expiresInMs !== undefined) headers.push('Kvorum-Expires-In', String(result.expiresInMs / 1_000));
+  if (result.type === 'found') {
+    const { version, contentType, value } = result.row;
+    const type = contentType === '' ? 'application/octet-stream' : contentType;
+    const fields = `Content-Type: ${type}\r\nETag: "${formatVersion(version)}"\r\n${valueFields}`;
+    return { status: 200, headers, fields, body: value, bodyBytes: result.valueBytes };
   }
-  if (outcome.type === 'missing')
-    return problemReply('key-not-found', 'There is no value under this key.', stale);
-  if (call.ifNoneMatch !== null && isListed(call.ifNoneMatch, version))
-    return { status: 304, headers: [...tagHeaders(version), ...stale], body: '' };
-  const { contentType, value } = outcome.row;
-  const type = contentType === '' ? 'application/octet-stream' : contentType;
-  const fields = `Content-Type: ${type}\r\nETag: "${formatVersion(outcome.row.version)}"\r\n${valueFields}`;
-  return { status: 200, headers: [...stale], fields, body: value, bodyBytes: outcome.valueBytes };
+  if (result.type === 'missing')
+    return problemReply('key-not-found', 'There is no value under this key.', headers);
+  headers.unshift(...tagHeaders(result.current));
+  if (result.type === 'notModified') return { status: 304, headers, body: '' };
+  return problemReply(
+    'precondition-failed',
+    'The key is not in the version that If-Match asks for.',
+    headers,
+  );
 }

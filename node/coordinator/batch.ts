@@ -1,14 +1,87 @@
-/**
- * Many operations at once, each for itself. Those of one key happen in the order given: each begins when the
- * one before it has its answer. No more are in flight than one client should have.
- */
-import type { Operation, ReadOutcome, WriteOutcome } from '../../core/protocol/operation.js';
+/** Runs many independent operations with bounded concurrency. Operations on the same key run in order. */
 import { keyText } from '../../core/protocol/entry.js';
+import type { Operation, ReadOutcome, WriteOutcome } from '../../core/protocol/operation.js';
 import { thresholds } from '../../core/thresholds.js';
 import type { Store } from '../ports.js';
 
-/** A read brings a value of unknown size: it counts as so many writes. */
-const readWeight = 8;
+/** A read counts as this many writes in flight, because it returns a value of unknown size. */
+export const readWeight = 8;
+
+export interface ItemRunner<Item> {
+  keyOf(item: Item): string;
+  /** Returns how much of `thresholds.batchWritesInFlight` an item uses while it runs. */
+  weightOf(item: Item): number;
+  /** Runs an item and calls `performed` once, possibly before returning. */
+  perform(item: Item, index: number, performed: () => void): void;
+  /** Called once, after all items were performed. */
+  done(): void;
+}
+
+export class KeyOrderedRun<Item> {
+  /** For each key that has an item in flight, the indexes of the items that wait for it. */
+  private readonly waiting = new Map<string, number[]>();
+  private readonly ready: number[] = [];
+  private readonly keys: string[];
+  private next = 0;
+  private inFlight = 0;
+  private left: number;
+  private isDispatching = false;
+
+  constructor(
+    private readonly items: readonly Item[],
+    private readonly runner: ItemRunner<Item>,
+  ) {
+    this.keys = items.map((item) => runner.keyOf(item));
+    this.left = items.length;
+  }
+
+  start(): void {
+    if (this.left === 0) return this.runner.done();
+    this.dispatch();
+  }
+
+  /** Starts items up to the concurrency limit. It does not recurse when an item completes synchronously. */
+  private dispatch(): void {
+    if (this.isDispatching) return;
+    this.isDispatching = true;
+    while (this.inFlight < thresholds.batchWritesInFlight) {
+      const index = this.ready.shift() ?? this.takeNext();
+      if (index === null) break;
+      const item = this.items[index] as Item;
+      const weight = this.runner.weightOf(item);
+      this.inFlight += weight;
+      this.runner.perform(item, index, () => this.performed(index, weight));
+    }
+    this.isDispatching = false;
+  }
+
+  /** Returns the index of the next item whose key is idle, or null if there is none. */
+  private takeNext(): number | null {
+    while (this.next < this.items.length) {
+      const index = this.next;
+      this.next += 1;
+      const key = this.keys[index] ?? '';
+      const waiting = this.waiting.get(key);
+      if (waiting === undefined) {
+        this.waiting.set(key, []);
+        return index;
+      }
+      waiting.push(index);
+    }
+    return null;
+  }
+
+  private performed(index: number, weight: number): void {
+    this.inFlight -= weight;
+    this.left -= 1;
+    const key = this.keys[index] ?? '';
+    const following = this.waiting.get(key)?.shift();
+    if (following === undefined) this.waiting.delete(key);
+    else this.ready.push(following);
+    if (this.left === 0) this.runner.done();
+    else this.dispatch();
+  }
+}
 
 export interface BatchAnswers {
   read(index: number, outcome: ReadOutcome): void;
@@ -16,89 +89,25 @@ export interface BatchAnswers {
   done(): void;
 }
 
-export class Batch {
-  /** Of keys that an operation is in flight for: those that come after it. */
-  private readonly behind = new Map<string, number[]>();
-  private readonly ready: number[] = [];
-  private next = 0;
-  private inFlight = 0;
-  private left: number;
-  private isGoingOn = false;
-
-  constructor(
-    private readonly store: Store,
-    private readonly operations: readonly Operation[],
-    private readonly answers: BatchAnswers,
-  ) {
-    this.left = operations.length;
-  }
-
-  start(): void {
-    if (this.left === 0) return this.answers.done();
-    this.goOn();
-  }
-
-  /** Not within itself: a refusal answers before its call has returned. */
-  private goOn(): void {
-    if (this.isGoingOn) return;
-    this.isGoingOn = true;
-    while (this.inFlight < thresholds.batchWritesInFlight) {
-      const index = this.ready.shift() ?? this.takeNext();
-      if (index === null) break;
-      this.perform(index);
-    }
-    this.isGoingOn = false;
-  }
-
-  /** The next operation whose key nobody is at; null if there is none. */
-  private takeNext(): number | null {
-    while (this.next < this.operations.length) {
-      const index = this.next;
-      this.next += 1;
-      const key = this.keyOf(index);
-      const behind = this.behind.get(key);
-      if (behind === undefined) {
-        this.behind.set(key, []);
-        return index;
-      }
-      behind.push(index);
-    }
-    return null;
-  }
-
-  private keyOf(index: number): string {
-    const operation = this.operations[index];
-    if (operation === undefined) return '';
-    operation.keyText ??= keyText(operation.key);
-    return operation.keyText;
-  }
-
-  private perform(index: number): void {
-    const operation = this.operations[index];
-    if (operation === undefined) return;
-    if ('type' in operation) {
-      this.inFlight += 1;
-      this.store.write(operation, (outcome) => {
-        this.answers.write(index, outcome);
-        this.answered(index, 1);
-      });
-    } else {
-      this.inFlight += readWeight;
-      this.store.read(operation, (outcome) => {
-        this.answers.read(index, outcome);
-        this.answered(index, readWeight);
-      });
-    }
-  }
-
-  private answered(index: number, weight: number): void {
-    this.inFlight -= weight;
-    this.left -= 1;
-    const key = this.keyOf(index);
-    const following = this.behind.get(key)?.shift();
-    if (following === undefined) this.behind.delete(key);
-    else this.ready.push(following);
-    if (this.left === 0) this.answers.done();
-    else this.goOn();
+/** A {@link KeyOrderedRun} of store operations. */
+export class Batch extends KeyOrderedRun<Operation> {
+  constructor(store: Store, operations: readonly Operation[], answers: BatchAnswers) {
+    super(operations, {
+      keyOf: (operation) => (operation.keyText ??= keyText(operation.key)),
+      weightOf: (operation) => ('type' in operation ? 1 : readWeight),
+      perform(operation, index, performed) {
+        if ('type' in operation)
+          store.write(operation, (outcome) => {
+            answers.write(index, outcome);
+            performed();
+          });
+        else
+          store.read(operation, (outcome) => {
+            answers.read(index, outcome);
+            performed();
+          });
+      },
+      done: () => answers.done(),
+    });
   }
 }

@@ -13,6 +13,7 @@ import type {
   TransactionOperation,
   TransactionResult,
 } from '../../core/protocol/transaction.js';
+import type { Caller, OperationContext } from './operation.js';
 import { unconditional } from './write.js';
 import type { Condition, Expiry, Put, Write } from './write.js';
 
@@ -153,4 +154,47 @@ function failedPut(expiry: Expiry | null, result: TransactionResult | null): Pre
   return expiry?.type === 'keep' && current === null
     ? { type, current, cause: 'nothingToKeep' }
     : { type, current };
+}
+
+/** A transaction that the primary evaluated and did not apply. */
+export interface Rejected {
+  type: 'rejected';
+  cause: Exclude<TransactionResult['outcome'], 'done'>;
+  /** The current rows of the keys that caused the rejection. Null if the cause does not reveal them. */
+  rows: TransactionResult['rows'] | null;
+}
+
+export type TransactionFailure = Rejected | StoreFailure;
+
+/** A transaction whose conditions were met. `unchanged`: it had nothing to write. */
+export type Evaluated = (Applied | { type: 'unchanged' }) & Pick<TransactionResult, 'numbers' | 'rows'>;
+export type Evaluation = Evaluated | TransactionFailure;
+
+/** The result of an operation whose transaction had an outcome that it cannot have. */
+export const unexpectedResult: StoreFailure = { type: 'unknown', reason: 'the primary returned no result' };
+
+/**
+ * Rejections that return rows. Only conditions and increments cause them, and both require read permission.
+ * A 0.2.0 primary attaches rows to other rejections too.
+ */
+const causesWithRows = new Set<Rejected['cause']>(['condition', 'notNumber', 'outOfBounds']);
+
+/** Decodes the outcome of a transaction. */
+export function evaluationOf(outcome: WriteOutcome): Evaluation {
+  if (outcome.type === 'notApplied' || outcome.type === 'unknown') return outcome;
+  const { outcome: cause = 'done', numbers = [], rows = [] } = resultOf(outcome) ?? {};
+  if (cause !== 'done') return { type: 'rejected', cause, rows: causesWithRows.has(cause) ? rows : null };
+  return outcome.type === 'applied' ? { ...outcome, numbers, rows } : { type: 'unchanged', numbers, rows };
+}
+
+/** Executes a transaction. Throws {@link KvorumError} if it is too large. */
+export function runTransaction(
+  transaction: Transaction,
+  idempotencyKey: string,
+  caller: Caller,
+  context: OperationContext,
+  done: (evaluation: Evaluation) => void,
+): void {
+  const operation = transactionOperation(transaction, idempotencyKey, context.limits);
+  context.write(caller, operation, (outcome) => done(evaluationOf(outcome)));
 }

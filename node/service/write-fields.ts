@@ -8,7 +8,7 @@ import type { Condition, Delete, Expiry, Put } from './write.js';
 
 type Fields = Readonly<Record<string, unknown>>;
 
-const conditionFields = ['ifMatch', 'ifNoneMatch', 'ifAbsent'];
+export const conditionFields = ['ifMatch', 'ifNoneMatch', 'ifAbsent'];
 export const putFields = ['key', 'value', 'base64', 'type', 'ttl', 'with', ...conditionFields];
 export const deleteFields = ['key', 'ifMatch', 'ifNoneMatch'];
 
@@ -47,7 +47,8 @@ function parseExpiry({ ttl, with: owner }: Fields, where: string): Expiry | null
 /** Parses the fields `ifMatch`, `ifNoneMatch` and `ifAbsent`, of which a row may have one. */
 export function parseCondition(row: Fields, where: string): Condition {
   const [field, other] = conditionFields.filter((name) => row[name] !== undefined);
-  if (other !== undefined) throw malformedBody(where, `${field} and ${other} exclude each other`);
+  if (other !== undefined)
+    throw malformedBody(where, `the conditions ${field} and ${other} exclude each other`);
   if (field === undefined) return unconditional;
   const text = row[field];
   if (field !== 'ifMatch' && field !== 'ifNoneMatch') {

@@ -85,7 +85,7 @@ export function checkExpiringKey(key: Uint8Array, where: string | null): void {
 /** Throws {@link KvorumError} if a condition cannot be evaluated as part of a transaction. */
 export function checkTransactionalCondition({ type, versions }: Condition, where: string | null): void {
   if (type === 'ifMatch' && versions !== null && versions.length !== 1)
-    throw invalid('malformed-header', where, 'with an expiry option, If-Match must be one version or *');
+    throw invalid('malformed-header', where, 'If-Match must be one version or * for this request');
 }
 
 /**

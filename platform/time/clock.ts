@@ -20,3 +20,12 @@ export class SystemClock implements Clock {
     return Date.now();
   }
 }
+
+/** Timers based on `setTimeout`. */
+export const systemTimers = {
+  /** Calls `run` once after `delayMs`. Returns a function that cancels the call. */
+  after(delayMs: number, run: () => void): () => void {
+    const timer = setTimeout(run, delayMs);
+    return () => clearTimeout(timer);
+  },
+};

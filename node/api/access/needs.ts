@@ -13,8 +13,8 @@ import type { Operation, ReadOperation, WriteOperation } from '../../../core/pro
 import { decodeTransaction } from '../../../core/protocol/transaction.js';
 import type { Transaction, TransactionOperation } from '../../../core/protocol/transaction.js';
 import { rangeOfPrefix } from '../../../core/protocol/key-range.js';
+import { permissionsOf } from '../../service/commands.js';
 import type { Call } from '../calls.js';
-import type { LeaseCall, PastReadCall, ReadCall, ReleaseCall, TimedReadCall, WriteCall } from '../kv-call.js';
 import type { ClaimCall } from '../queues/claim-call.js';
 import type { WatchCall } from '../watch/watch-call.js';
 
@@ -25,36 +25,12 @@ type Known<Asked, Fields extends PropertyKey> = [Exclude<keyof Asked, Fields>] e
 
 export function needsOf(call: Call): readonly Need[] {
   switch (call.type) {
-    case 'read':
-      return ofRead(call);
-    case 'timedRead':
-    case 'pastRead':
-      return ofSpecialRead(call);
-    case 'history':
-      return [{ verb: 'read', keys: call.query.key }];
-    case 'write':
-      return ofWriteCall(call);
-    case 'increment':
-      return ofItem(call.operation);
-    case 'lease':
-      return ofLease(call);
-    case 'append':
-      return [toJobs('write', call.operation.key)];
     case 'claim':
       return ofClaim(call);
-    case 'release':
-      return ofRelease(call);
     case 'row':
       return ofOperation(call.operation);
-    case 'batch':
-      return call.operations.flatMap(ofOperation);
-    case 'transaction':
-      return ofTransaction(call.transaction);
-    case 'list':
     case 'export':
       return [{ verb: 'read', keys: call.query.range }];
-    case 'deleteRange':
-      return [{ verb: 'delete', keys: call.range }];
     case 'watch':
       return ofWatch(call);
     case 'explain':
@@ -64,6 +40,8 @@ export function needsOf(call: Call): readonly Need[] {
       return [{ verb: 'view', keys: null }];
     case 'import':
       return [];
+    default:
+      return permissionsOf(call);
   }
 }
 
@@ -75,22 +53,6 @@ export function isWrite({ verb }: Need): boolean {
 /** Returns whether a request can change data. */
 export function mayWrite(call: Call): boolean {
   return call.type === 'import' || needsOf(call).some(isWrite);
-}
-
-type ReadFields = 'type' | 'operation' | 'ifMatch' | 'ifNoneMatch' | 'waitMs';
-
-function ofRead({ operation }: Known<ReadCall, ReadFields>): readonly Need[] {
-  return ofOperation(operation);
-}
-
-type SpecialRead = Known<TimedReadCall, 'type' | 'read'> | Known<PastReadCall, 'type' | 'read' | 'version'>;
-
-function ofSpecialRead({ read }: SpecialRead): readonly Need[] {
-  return ofRead(read);
-}
-
-function ofWriteCall({ operation }: Known<WriteCall, 'type' | 'operation' | 'encodedKey'>): readonly Need[] {
-  return ofOperation(operation);
 }
 
 function ofOperation(operation: Operation): readonly Need[] {
@@ -114,25 +76,9 @@ function ofWrite(operation: Known<WriteOperation, WriteFields>): readonly Need[]
   return precondition.type === 'none' ? [write] : [write, { verb: 'read', keys: key }];
 }
 
-type LeaseFields =
-  | ('type' | 'method' | 'key' | 'ttlMs' | 'contentType' | 'condition')
-  | ('idempotencyKey' | 'waitMs' | 'owner');
-
-/** Whether the owner is there is told. */
-function ofLease({ key, condition, owner }: Known<LeaseCall, LeaseFields>): readonly Need[] {
-  const tie = owner === undefined ? [] : [readOf({ key: owner })];
-  return [{ verb: 'write', keys: key }, ...condition.map(readOf), ...tie];
-}
-
 /** Whichever job it is, its value is told, and written anew. */
 function ofClaim({ queue }: Known<ClaimCall, 'type' | 'queue' | 'ttlMs' | 'waitMs' | 'idempotencyKey'>) {
   return [toJobs('read', queue), toJobs('write', queue)];
-}
-
-type ReleaseFields = 'type' | 'key' | 'version' | 'delayMs' | 'idempotencyKey';
-
-function ofRelease({ key }: Known<ReleaseCall, ReleaseFields>): readonly Need[] {
-  return [{ verb: 'write', keys: key }, readOf({ key })];
 }
 
 function toJobs(verb: Verb, queue: Uint8Array): Need {

@@ -1,54 +1,36 @@
-/** `/v1/batch`: up to a thousand operations in one request, each for itself, and an answer to each. */
-import { Buffer } from 'node:buffer';
+/** `/v1/batch`: up to 1,000 independent operations in one request. */
 import { errorKinds, KvorumError } from '../../../core/errors.js';
 import type { ErrorCode } from '../../../core/errors.js';
 import type { Limits } from '../../../core/limits.js';
-import type { LatencyHistory } from '../../../core/snapshot/latency-history.js';
-import type { Operation, ReadOutcome, Version, WriteOutcome } from '../../../core/protocol/operation.js';
 import type { Reply } from '../../../platform/http/reply.js';
-import type { Clock } from '../../../platform/time/clock.js';
-import { Batch } from '../../coordinator/batch.js';
-import type { BatchAnswers } from '../../coordinator/batch.js';
-import type { Store } from '../../ports.js';
-import type { ApiMetrics } from '../api-metrics.js';
-import type { Endpoint } from '../endpoint.js';
+import type { KvService } from '../../service/kv-service.js';
+import type { Caller } from '../../service/operation.js';
+import { batchBytesMax } from '../../service/operations/batch.js';
+import type { BatchCommand, BatchItemResult, BatchResult } from '../../service/operations/batch.js';
+import { timeLeft, valueFields } from '../../service/row-form.js';
 import { formatVersion } from '../../service/versions.js';
+import type { Endpoint } from '../endpoint.js';
 import type { RequestHead } from '../http/request-head.js';
 import { parseQuery } from '../key-path.js';
 import type { SplitTarget } from '../key-path.js';
-import { errorCodeOf } from '../kv-reply.js';
-import { valueFields } from '../../service/row-form.js';
-import type { ValueFields } from '../../service/row-form.js';
-import { checkBatchKey, parseBatch } from './batch-body.js';
-import { renewedVersion } from './renewal.js';
+import { causeTexts, errorCodeOf, lockLostText } from '../kv-reply.js';
+import { checkIdempotencyKey, rejectConditions } from '../request-fields.js';
+import { json } from '../transactions/transaction-reply.js';
+import { batchKeyLengthMax, parseBatch } from './batch-body.js';
 
-/** Of the request, and of the values in the reply. */
-export const batchBytesMax = 8 * 1024 * 1024;
+type BatchRequest = BatchCommand & { idempotencyKey: string };
 
-export interface BatchCall {
-  type: 'batch';
-  idempotencyKey: string;
-  /** None until the body is read. */
-  operations: readonly Operation[];
-}
+/** The result of one operation. `status` is the one that a single-key request would have. */
+type ItemJson = { status: number } & Record<string, unknown>;
 
-/** Of one operation, in the terms of a request of its own. */
-export type BatchResult = { status: number; version?: string; type?: string; replayed?: true } & (
-  Partial<ValueFields> | { code: ErrorCode; detail: string }
-);
-
-export interface BatchServices {
-  store: Store;
-  limits: Limits;
-  clock: Clock;
-  metrics: ApiMetrics;
-  latency: LatencyHistory;
-}
-
-export class BatchEndpoint implements Endpoint<BatchCall> {
+export class BatchEndpoint implements Endpoint<BatchRequest> {
+  readonly executesCommands = true;
   readonly bodyBytesMax = batchBytesMax;
 
-  constructor(private readonly services: BatchServices) {}
+  constructor(
+    private readonly service: KvService,
+    private readonly limits: Limits,
+  ) {}
 
   bodyTooLarge(): KvorumError {
     return new KvorumError(
@@ -57,103 +39,86 @@ export class BatchEndpoint implements Endpoint<BatchCall> {
     );
   }
 
-  accept(head: RequestHead, { query }: SplitTarget): BatchCall {
+  /** Returns an empty batch, so that the client is authenticated before the body is read. */
+  accept(head: RequestHead, { query }: SplitTarget): BatchRequest {
     parseQuery(query, []);
-    return { type: 'batch', idempotencyKey: checkBatchKey(head.idempotencyKey), operations: [] };
-  }
-
-  complete(call: BatchCall, body: Uint8Array): BatchCall {
-    const operations = parseBatch(body, call.idempotencyKey, this.services.limits);
-    return { ...call, operations };
-  }
-
-  perform(method: string, { operations }: BatchCall, _body: Uint8Array, respond: (reply: Reply) => void) {
-    const { store, clock, metrics } = this.services;
-    const startedAt = clock.now();
-    const answer = (reply: Reply) => {
-      metrics.answered(method, reply.status, clock.now() - startedAt);
-      respond(reply);
+    rejectConditions(head);
+    return {
+      type: 'batch',
+      items: [],
+      idempotencyKey: checkIdempotencyKey(head.idempotencyKey, batchKeyLengthMax),
     };
-    new Batch(store, operations, new BatchResults(this.services, startedAt, answer)).start();
+  }
+
+  complete(request: BatchRequest, body: Uint8Array): BatchRequest {
+    return { ...request, items: parseBatch(body, request.idempotencyKey, this.limits) };
+  }
+
+  perform(
+    _method: string,
+    command: BatchRequest,
+    _body: Uint8Array,
+    respond: (reply: Reply) => void,
+    caller: Caller,
+  ): void {
+    this.service.execute(caller, command, batchReply, respond);
   }
 }
 
-class BatchResults implements BatchAnswers {
-  private readonly results: BatchResult[] = [];
-  /** Of the values that were read. */
-  private bytes = 0;
-
-  constructor(
-    private readonly services: BatchServices,
-    private readonly startedAt: number,
-    private readonly answer: (reply: Reply) => void,
-  ) {}
-
-  /** Values are written out at once: their memory belongs to the store. */
-  read(index: number, outcome: ReadOutcome): void {
-    this.services.metrics.outcome('read', outcome);
-    this.results[index] = this.readResult(outcome);
-  }
-
-  write(index: number, outcome: WriteOutcome): void {
-    const { metrics, latency, clock } = this.services;
-    metrics.outcome('write', outcome);
-    if (outcome.type === 'applied') latency.acknowledged(clock.wall(), clock.now() - this.startedAt);
-    this.results[index] = writeResult(outcome);
-  }
-
-  done(): void {
-    const status = statusOfAll(this.results);
-    const headers = ['Content-Type', 'application/json'];
-    if (status === 429 || status === 503 || status === 507) headers.push('Retry-After', '1');
-    this.answer({ status, headers, body: Buffer.from(`${JSON.stringify({ results: this.results })}\n`) });
-  }
-
-  private readResult(outcome: ReadOutcome): BatchResult {
-    if (outcome.type === 'missing') return { status: 404 };
-    if (outcome.type === 'notApplied') return failed(errorCodeOf(outcome.reason), outcome.detail);
-    const { version, contentType, value } = outcome.row;
-    this.bytes += value.length;
-    if (this.bytes > batchBytesMax)
-      return failed('body-too-large', 'the values before it fill the reply: ask for it in another batch');
-    const type = contentType === '' ? {} : { type: contentType };
-    return { status: 200, ...valueFields(value), ...type, version: formatVersion(version) };
-  }
+function batchReply(_command: BatchCommand, result: BatchResult): Reply {
+  const results = result.results.map(itemJson);
+  const status = statusOfAll(results);
+  return json(
+    status,
+    { results },
+    status === 429 || status === 503 || status === 507 ? ['Retry-After', '1'] : [],
+  );
 }
 
-function writeResult(outcome: WriteOutcome): BatchResult {
-  switch (outcome.type) {
-    case 'applied': {
-      const replayed = outcome.replayed ? { replayed: true as const } : {};
-      const version = formatVersion(renewedVersion(outcome) ?? outcome.version);
-      return { status: outcome.created ? 201 : 200, version, ...replayed };
+function itemJson(result: BatchItemResult): ItemJson {
+  switch (result.type) {
+    case 'found': {
+      const { version, contentType, value } = result.row;
+      const type = contentType === '' ? {} : { type: contentType };
+      return { status: 200, ...valueFields(value), ...type, version: formatVersion(version) };
     }
-    case 'preconditionFailed':
-      return { status: 412, ...versionField(outcome.current) };
-    case 'unchanged':
-      return { status: 412, ...versionField(renewedVersion(outcome)) };
+    case 'applied':
+      return {
+        status: result.created ? 201 : 200,
+        version: formatVersion(result.version),
+        ...timeLeft(result.expiresInMs),
+        ...(result.heldForMs === undefined ? {} : { heldFor: result.heldForMs / 1_000 }),
+        ...(result.replayed ? { replayed: true } : {}),
+      };
+    case 'notModified':
+    case 'preconditionFailed': {
+      const cause = 'cause' in result ? result.cause : undefined;
+      const item = cause === undefined ? { status: 412 } : failed('precondition-failed', causeTexts[cause]);
+      return result.current === null ? item : { ...item, version: formatVersion(result.current) };
+    }
+    case 'missing':
     case 'absent':
       return { status: 404 };
+    case 'responseFull':
+      return failed('body-too-large', 'other values fill the response: request this key in another batch');
+    case 'lockLost':
+      return failed('lease-over', lockLostText);
     case 'notApplied':
-      return failed(errorCodeOf(outcome.reason), outcome.detail);
+      return failed(errorCodeOf(result.reason), result.detail);
     case 'unknown':
-      return failed('outcome-unknown', outcome.reason);
+      return failed('outcome-unknown', result.reason);
   }
 }
 
-function versionField(version: Version | null): { version?: string } {
-  return version === null ? {} : { version: formatVersion(version) };
-}
-
-function failed(code: ErrorCode, detail: string): BatchResult {
+function failed(code: ErrorCode, detail: string): ItemJson {
   return { status: errorKinds[code].status, code, detail };
 }
 
 /**
- * A client that looks at the status alone repeats what came to nothing: 504 first, since that one may have
- * been applied.
+ * Returns 200 if every operation completed, and otherwise a status that makes the client retry. 504 takes
+ * precedence, because that operation may have been applied.
  */
-function statusOfAll(results: readonly BatchResult[]): number {
+function statusOfAll(results: readonly ItemJson[]): number {
   let found = 200;
   for (const { status } of results) {
     if (status === 504) return 504;

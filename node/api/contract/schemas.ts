@@ -75,11 +75,13 @@ export const schemas = {
           version: { ...version, description: 'Of a 412: the current one.' },
           ...valueForms,
           type: text,
+          expiresIn: seconds,
+          heldFor,
           replayed: { type: 'boolean' },
           code: text,
           detail: text,
         },
-        ['version', 'value', 'base64', 'type', 'replayed', 'code', 'detail'],
+        ['version', 'value', 'base64', 'type', 'expiresIn', 'heldFor', 'replayed', 'code', 'detail'],
       ),
     },
   }),
@@ -176,8 +178,12 @@ export const schemas = {
       numbers: { type: 'array', items: integer, description: 'Of its increments.' },
       appended: { type: 'array', items: text, description: 'The keys of the jobs that it made.' },
       rows: { type: 'array', items: transactionRow, description: 'Of `read`.' },
+      truncated: {
+        type: 'boolean',
+        description: 'This is a retry, and the rows were too large to be stored.',
+      },
     },
-    ['version', 'numbers', 'appended'],
+    ['version', 'numbers', 'appended', 'truncated'],
   ),
   Changes: object({
     changes: {

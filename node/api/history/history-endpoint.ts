@@ -2,35 +2,33 @@
 import { Buffer } from 'node:buffer';
 import { KvorumError } from '../../../core/errors.js';
 import { keyBytesMost } from '../../../core/limits.js';
-import type { HistoryQuery, HistoryResult, PastChange } from '../../../core/protocol/history.js';
+import type { HistoryResult, PastChange } from '../../../core/protocol/history.js';
 import type { Reply } from '../../../platform/http/reply.js';
+import type { KvService } from '../../service/kv-service.js';
+import type { Caller } from '../../service/operation.js';
+import type { HistoryCommand } from '../../service/operations/history.js';
 import type { Endpoint } from '../endpoint.js';
 import { formatVersion } from '../../service/versions.js';
 import type { RequestHead } from '../http/request-head.js';
 import { keyOf, parseQuery } from '../key-path.js';
 import type { SplitTarget } from '../key-path.js';
-import type { RangeServices } from '../keys/list-endpoint.js';
 import { failureReply, jsonReply } from '../keys/range-reply.js';
 import { valueFields } from '../../service/row-form.js';
 
 const limitUsual = 100;
 const limitMax = 1_000;
 
-export interface HistoryCall {
-  type: 'history';
-  query: HistoryQuery;
-}
-
-export class HistoryEndpoint implements Endpoint<HistoryCall> {
+export class HistoryEndpoint implements Endpoint<HistoryCommand> {
+  readonly executesCommands = true;
   readonly bodyBytesMax = 0;
 
-  constructor(private readonly services: RangeServices) {}
+  constructor(private readonly service: KvService) {}
 
   bodyTooLarge(): KvorumError {
     return new KvorumError('unexpected-body', 'This takes no body.');
   }
 
-  accept(_head: RequestHead, { path, query }: SplitTarget): HistoryCall {
+  accept(_head: RequestHead, { path, query }: SplitTarget): HistoryCommand {
     const parameters = parseQuery(query, ['key', 'limit', 'after', 'values']);
     const key = keyOf(path, parameters, keyBytesMost, `${path}/`);
     const limit = numberIn(parameters, 'limit') ?? limitUsual;
@@ -42,19 +40,18 @@ export class HistoryEndpoint implements Endpoint<HistoryCall> {
     return { type: 'history', query: asked };
   }
 
-  perform(method: string, { query }: HistoryCall, _body: Uint8Array, respond: (reply: Reply) => void): void {
-    const { store, clock, metrics } = this.services;
-    const startedAt = clock.now();
-    store.history(query, (result) => {
-      const reply = replyOf(query, result);
-      if (result.type === 'notApplied') metrics.outcome('read', result);
-      metrics.answered(method, reply.status, clock.now() - startedAt);
-      respond(reply);
-    });
+  perform(
+    _method: string,
+    command: HistoryCommand,
+    _body: Uint8Array,
+    respond: (reply: Reply) => void,
+    caller: Caller,
+  ): void {
+    this.service.execute(caller, command, historyReply, respond);
   }
 }
 
-function replyOf({ key, hasValues }: HistoryQuery, result: HistoryResult): Reply {
+function historyReply({ query: { key, hasValues } }: HistoryCommand, result: HistoryResult): Reply {
   if (result.type === 'notApplied') return failureReply(result);
   const { changes, nextSeq } = result.type === 'gone' ? { changes: [], nextSeq: 0 } : result;
   const versions = changes.map((change) => rowOf(change, hasValues));

@@ -3,7 +3,7 @@ import type { Socket } from 'node:net';
 import type { BrowserGuard } from '../../../platform/http/browser-guard.js';
 import type { LocalDoor } from '../../../platform/http/pod-door.js';
 import type { RequestFaults } from '../../../platform/http/request-faults.js';
-import type { Gate } from '../access/gate.js';
+import type { KvService } from '../../service/kv-service.js';
 import type { ServedRoutes } from '../data-routes.js';
 import type { FailedRequest } from '../request-identity.js';
 import type { BodyMemory } from './body-intake.js';
@@ -19,8 +19,7 @@ export interface ConnectionContext<Connection> {
   memory: BodyMemory;
   writer: ReplyWriter;
   guard: BrowserGuard;
-  /** Null: everybody may do everything. */
-  gate: Gate | null;
+  service: KvService;
   tls: ClientTls;
   door: LocalDoor;
   faults: RequestFaults;

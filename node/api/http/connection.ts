@@ -64,7 +64,7 @@ export class Connection {
   ) {
     this.deadline = context.now() + context.bounds.idleMs;
     this.body = new BodyIntake(context.memory);
-    this.request = new CurrentRequest(context, socket);
+    this.request = new CurrentRequest(context, socket, this);
     this.bytes = receiveBytes(socket, this.onData);
     socket.on('end', this.onEnd);
     socket.on('close', this.onClose);
@@ -97,10 +97,6 @@ export class Connection {
 
   destroy(): void {
     this.socket.destroy();
-  }
-
-  whenBarred(end: () => void): void {
-    this.request.endWaiting = end;
   }
 
   /** Somebody has other rights: what goes on for long ends if its client may not have it any more. */
@@ -290,7 +286,7 @@ export class Connection {
     this.state = 'performing';
     // The store keeps its own deadline and always answers.
     this.deadline = Infinity;
-    this.request.perform(served, body, (reply) => this.reply(reply), this);
+    this.request.perform(served, body, (reply) => this.reply(reply));
   }
 
   /** An answer after which the connection's bytes can no longer be trusted, or no longer be waited for. */

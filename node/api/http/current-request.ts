@@ -9,12 +9,12 @@ import { isLoopback } from '../../../platform/http/browser-guard.js';
 import { randomId } from '../../../platform/random.js';
 import { errorReply, requestIdField } from '../../../platform/http/reply.js';
 import type { Reply } from '../../../platform/http/reply.js';
+import type { Caller, Tagged } from '../../service/operation.js';
 import { NotProvedYet } from '../access/gate.js';
 import type { ClientMemory, KnownClient, Visit } from '../access/gate.js';
 import { mayWrite } from '../access/needs.js';
 import type { Call } from '../calls.js';
 import type { ServedRoute } from '../data-routes.js';
-import type { Client } from '../endpoint.js';
 import type { SplitTarget } from '../key-path.js';
 import { usableRequestId } from '../request-identity.js';
 import type { ConnectionContext } from './connection-context.js';
@@ -22,15 +22,18 @@ import type { RequestHead } from './request-head.js';
 
 type Context = Pick<
   ConnectionContext<never>,
-  'gate' | 'guard' | 'tls' | 'door' | 'faults' | 'failed' | 'refused'
+  'service' | 'guard' | 'tls' | 'door' | 'faults' | 'failed' | 'refused'
 >;
 
-export class CurrentRequest implements Visit {
+export class CurrentRequest implements Visit, Caller {
   method = '';
   served: ServedRoute | null = null;
   /** What the client calls its request; '' if it does not. */
   requestId = '';
   authorization: string | null = null;
+  traceparent: string | null = null;
+  bodyBytes = 0;
+  authorized: Tagged | null = null;
   /** Goes on from one request of the connection to the next. */
   readonly memory: ClientMemory = { authorization: null, client: null };
   client: KnownClient | null = null;
@@ -46,16 +49,27 @@ export class CurrentRequest implements Visit {
   private call: Call | null = null;
   /** The client's token is new here: the request is performed once it has been checked. */
   private proof: Promise<void> | null = null;
+  /** The request was passed to `KvService.execute`, which audits it. */
+  private isExecuted = false;
   /** Of a request that waits: answers it now. */
   endWaiting: (() => void) | null = null;
 
   constructor(
     private readonly context: Context,
     private readonly socket: Socket,
+    private readonly connection: { readonly isGone: boolean },
   ) {
     this.isLoopback = isLoopback(socket);
     this.isSecure = socket instanceof TLSSocket;
     this.address = socket.remoteAddress ?? '';
+  }
+
+  get isGone(): boolean {
+    return this.connection.isGone;
+  }
+
+  whenBarred(end: () => void): void {
+    this.endWaiting = end;
   }
 
   /** Whether the request was accepted and can change data. */
@@ -76,6 +90,7 @@ export class CurrentRequest implements Visit {
     this.requestId = usableRequestId(head.requestId);
     this.origin = head.origin;
     this.authorization = head.authorization;
+    this.traceparent = head.traceparent;
   }
 
   end(): void {
@@ -86,6 +101,8 @@ export class CurrentRequest implements Visit {
     this.authorization = null;
     this.isLocal = false;
     this.call = null;
+    this.authorized = null;
+    this.isExecuted = false;
     this.proof = null;
     this.client = null;
     this.endWaiting = null;
@@ -106,8 +123,7 @@ export class CurrentRequest implements Visit {
    */
   private proofFor(call: Call): Promise<void> | null {
     try {
-      this.context.gate?.check(this, call);
-      this.context.gate?.admit(this);
+      this.context.service.authorize(this, call);
       return null;
     } catch (error) {
       if (error instanceof NotProvedYet) return error.proof;
@@ -115,31 +131,30 @@ export class CurrentRequest implements Visit {
     }
   }
 
-  perform(served: ServedRoute, body: Uint8Array, respond: (reply: Reply) => void, client: Client): void {
+  perform(served: ServedRoute, body: Uint8Array, respond: (reply: Reply) => void): void {
     let { call } = this;
     if (call === null) throw new Error('no request was accepted');
     if (this.proof !== null) {
       const asked = call;
       this.proof
-        .then(() => this.performProved(served, asked, body, respond, client))
+        .then(() => this.performProved(served, asked, body, respond))
         .catch((error: unknown) => this.abort(error));
       return;
     }
     this.call = null;
+    this.bodyBytes = body.length;
     const { endpoint } = served;
     try {
-      if (endpoint.complete !== undefined) {
-        call = endpoint.complete(call, body);
-        this.context.gate?.check(this, call);
-      }
-      this.context.gate?.start(this, call, body.length);
+      if (endpoint.complete !== undefined) call = endpoint.complete(call, body);
+      if (endpoint.executesCommands !== true) this.context.service.begin(this, call);
     } catch (error) {
       return respond(this.refusal(this.errorOf(error)));
     }
     // It is needed as long as the answer lasts: rights can be lost, and rules come into force.
     this.call = call;
+    this.isExecuted = endpoint.executesCommands === true;
     try {
-      endpoint.perform(this.method, call, body, respond, client);
+      endpoint.perform(this.method, call, body, respond, this);
     } catch (error) {
       if (error instanceof KvorumError) respond(this.refusal(error));
       else this.abort(error);
@@ -152,7 +167,6 @@ export class CurrentRequest implements Visit {
     call: Call,
     body: Uint8Array,
     respond: (reply: Reply) => void,
-    client: Client,
   ): void {
     try {
       this.proof = this.proofFor(call);
@@ -160,7 +174,7 @@ export class CurrentRequest implements Visit {
       this.call = null;
       return respond(this.refusal(this.errorOf(error)));
     }
-    this.perform(served, body, respond, client);
+    this.perform(served, body, respond);
   }
 
   /** Why its client may not have any more of what it was allowed at first; null if it may. */
@@ -168,7 +182,7 @@ export class CurrentRequest implements Visit {
     const refusal = this.isSecure || this.isLocal ? null : this.context.tls.plainRefusal;
     if (refusal !== null || this.call === null || this.proof !== null) return refusal;
     try {
-      this.context.gate?.check(this, this.call);
+      this.context.service.authorize(this, this.call);
       return null;
     } catch (error) {
       return this.errorOf(error);
@@ -196,9 +210,9 @@ export class CurrentRequest implements Visit {
     return reply;
   }
 
-  /** Audits the outcome of the request and charges the response, even if it cannot be delivered. */
-  record({ status, body }: Reply): void {
-    if (this.call !== null) this.context.gate?.answered(this, this.call, status, body.length);
+  /** Audits a request that was authorized but not executed as a command: a stream, or an aborted upload. */
+  record(reply: Reply): void {
+    if (this.call !== null && !this.isExecuted) this.context.service.record(this, this.call, reply);
   }
 
   /** What the client has named, and what has failed, goes by a name; pages are told that they may read it. */

@@ -12,6 +12,7 @@ import type { LocalDoor } from '../../../platform/http/pod-door.js';
 import type { RequestFaults } from '../../../platform/http/request-faults.js';
 import { startAlignedTimer } from '../../../platform/time/aligned-timer.js';
 import type { Clock } from '../../../platform/time/clock.js';
+import type { KvService } from '../../service/kv-service.js';
 import type { Gate } from '../access/gate.js';
 import type { ServedRoutes } from '../data-routes.js';
 import { errorReply } from '../../../platform/http/reply.js';
@@ -33,6 +34,7 @@ export interface HttpServerOptions {
   clock: Clock;
   bounds: HttpBounds;
   guard: BrowserGuard;
+  service: KvService;
   gate: Gate | null;
   tls: ClientTls;
   door: LocalDoor;
@@ -86,10 +88,7 @@ export class HttpServer {
     this.server = createServer({ allowHalfOpen: true, noDelay: true }, (socket) => this.accept(socket));
     this.server.maxConnections = options.bounds.connectionsMax + spareConnections;
     this.server.on('drop', () => options.crowded('refused'));
-    options.gate?.onChange(() => {
-      this.context.gate = askingGate(options.gate);
-      this.recheck();
-    });
+    options.gate?.onChange(() => this.recheck());
   }
 
   /** Who may come, or how, is another than before. */
@@ -156,11 +155,11 @@ export class HttpServer {
   }
 
   private createContext(): ConnectionContext<Connection> {
-    const { routes, bounds, clock, guard, gate, tls, door, faults } = this.options;
+    const { routes, bounds, clock, guard, service, tls, door, faults } = this.options;
     return {
       routes,
       guard,
-      gate: askingGate(gate),
+      service,
       tls,
       door,
       faults,
@@ -226,9 +225,4 @@ export class HttpServer {
   private checkEmptied(): void {
     if (this.connections.size === 0 && this.handedOver.size === 0) this.emptied?.();
   }
-}
-
-/** Null while everybody may do everything: then nothing of it is on the path of a request. */
-function askingGate(gate: Gate | null): Gate | null {
-  return gate?.isOpen === true ? null : gate;
 }

@@ -9,7 +9,7 @@ import { expiringKeyBytesMax } from '../../../core/protocol/expiry.js';
 import type { Operation, Precondition, Version, WriteOperation } from '../../../core/protocol/operation.js';
 import type { TransactionOperation } from '../../../core/protocol/transaction.js';
 import { tagOf } from '../../../core/ring/hash.js';
-import { ttlSecondsMax } from '../kv-call.js';
+import { ttlSecondsMax } from '../../service/write.js';
 import { keyIn, malformedBody, typeIn, valueIn } from '../../service/row-form.js';
 import { transactionOperation } from '../../service/store-operations.js';
 

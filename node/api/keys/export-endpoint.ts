@@ -12,7 +12,7 @@ import type { Endpoint } from '../endpoint.js';
 import type { RequestHead } from '../http/request-head.js';
 import { parseQuery } from '../key-path.js';
 import type { SplitTarget } from '../key-path.js';
-import type { RangeServices } from './list-endpoint.js';
+import type { RangeServices } from '../streaming-services.js';
 import { rangeIn, rangeParameters, rowsMax } from './range-call.js';
 import { listPermanent } from './permanent-rows.js';
 import { failureReply, jsonRow } from './range-reply.js';

@@ -1,68 +1,53 @@
-/**
- * `/v1/keys`: what is stored, a page at a time, one level at a time, or how many keys there are; and its
- * deletion.
- */
+/** `/v1/keys`: lists, counts or deletes the keys in a range. */
 import { KvorumError } from '../../../core/errors.js';
+import { problemReply } from '../../../platform/http/reply.js';
 import type { Reply } from '../../../platform/http/reply.js';
-import type { Clock } from '../../../platform/time/clock.js';
-import type { Store } from '../../ports.js';
-import type { ApiMetrics } from '../api-metrics.js';
+import type { KvService } from '../../service/kv-service.js';
+import type { Caller } from '../../service/operation.js';
+import type { DeleteRangeResult } from '../../service/operations/delete-range.js';
 import type { Endpoint } from '../endpoint.js';
 import type { RequestHead } from '../http/request-head.js';
 import { parseQuery } from '../key-path.js';
 import type { SplitTarget } from '../key-path.js';
+import { errorCodeOf } from '../kv-reply.js';
+import { rejectConditions } from '../request-fields.js';
 import { deletionIn, deletionParameters, listCallIn, listParameters } from './range-call.js';
-import type { ListCall } from './range-call.js';
-import { RangeDeletion } from './range-deletion.js';
-import { failureReply, listReply } from './range-reply.js';
-import { timesOf } from './deadlines.js';
+import type { RangeCommand } from './range-call.js';
+import { jsonReply, listReply } from './range-reply.js';
 
-export interface RangeServices {
-  store: Store;
-  clock: Clock;
-  metrics: ApiMetrics;
-}
-
-export class ListEndpoint implements Endpoint<ListCall> {
+export class ListEndpoint implements Endpoint<RangeCommand> {
+  readonly executesCommands = true;
   readonly bodyBytesMax = 0;
 
-  constructor(private readonly services: RangeServices) {}
+  constructor(private readonly service: KvService) {}
 
   bodyTooLarge(): KvorumError {
     return new KvorumError('unexpected-body', 'This takes no body.');
   }
 
-  accept({ method }: RequestHead, { query }: SplitTarget): ListCall {
-    if (method === 'DELETE') return deletionIn(parseQuery(query, deletionParameters));
-    return listCallIn(parseQuery(query, listParameters));
+  accept(head: RequestHead, { query }: SplitTarget): RangeCommand {
+    if (head.method !== 'DELETE') return listCallIn(parseQuery(query, listParameters));
+    rejectConditions(head);
+    return deletionIn(parseQuery(query, deletionParameters));
   }
 
-  perform(method: string, call: ListCall, _body: Uint8Array, respond: (reply: Reply) => void): void {
-    if (call.type === 'list') return this.list(method, call, respond);
-    const answer = (reply: Reply) => {
-      this.services.metrics.counted(method, reply.status);
-      respond(reply);
-    };
-    new RangeDeletion(this.services, call.range, answer).start();
-  }
-
-  private list(
-    method: string,
-    { query, hasTimes }: Extract<ListCall, { type: 'list' }>,
+  perform(
+    _method: string,
+    command: RangeCommand,
+    _body: Uint8Array,
     respond: (reply: Reply) => void,
+    caller: Caller,
   ): void {
-    const { store, clock, metrics } = this.services;
-    const startedAt = clock.now();
-    const answer = (reply: Reply) => {
-      metrics.answered(method, reply.status, clock.now() - startedAt);
-      respond(reply);
-    };
-    store.list(query, (result) => {
-      if (result.type === 'notApplied') metrics.outcome('read', result);
-      if (!hasTimes || result.type !== 'found') return answer(listReply(result, query.wanted));
-      timesOf(store, query, result.rows, (times) =>
-        answer(times instanceof Map ? listReply(result, query.wanted, times) : failureReply(times)),
-      );
-    });
+    if (command.type === 'list') this.service.execute(caller, command, listReply, respond);
+    else this.service.execute(caller, command, deleteRangeReply, respond);
   }
+}
+
+function deleteRangeReply(_command: unknown, result: DeleteRangeResult): Reply {
+  if (result.type === 'deleted') return jsonReply({ deleted: result.deleted, complete: result.complete });
+  const { failure } = result;
+  if (failure.type === 'notApplied')
+    return problemReply(errorCodeOf(failure.reason), `Nothing was deleted: ${failure.detail}.`);
+  const detail = `Some keys may or may not be deleted: ${failure.reason}. Repeat the request.`;
+  return problemReply('outcome-unknown', detail);
 }

@@ -4,7 +4,7 @@
  */
 import type { RangeQuery, RangeResult } from '../../../core/protocol/range-query.js';
 import type { Store } from '../../ports.js';
-import { nameInVersion, timesIn } from './deadlines.js';
+import { nameInVersion, timesIn } from '../../service/deadlines.js';
 
 /** Like that of the store. */
 export function listPermanent(store: Store, query: RangeQuery, done: (result: RangeResult) => void): void {

@@ -14,12 +14,13 @@ import type { KeyRange } from '../../../core/protocol/key-range.js';
 import { keyBytesMost } from '../../../core/limits.js';
 import type { RangeQuery } from '../../../core/protocol/range-query.js';
 import { delimiterBytesMax } from '../../../core/protocol/range-read.js';
+import type { DeleteRangeCommand } from '../../service/operations/delete-range.js';
+import { pageBytesMax, rangeQuery } from '../../service/operations/list.js';
+import type { ListCommand } from '../../service/operations/list.js';
 
 type Parameters = ReadonlyMap<string, string>;
 
 export const rowsMax = 1_000;
-/** Of the values on a page. */
-export const pageBytesMax = 8 * 1024 * 1024;
 export const rangeParameters = ['prefix', 'start', 'end'];
 export const listParameters = [
   ...rangeParameters,
@@ -28,9 +29,7 @@ export const listParameters = [
 
 export const deletionParameters = [...rangeParameters, 'all', 'dryRun'];
 
-/** `hasTimes`: with how long each key has. */
-export type ListCall =
-  { type: 'list'; query: RangeQuery; hasTimes: boolean } | { type: 'deleteRange'; range: KeyRange };
+export type RangeCommand = ListCommand | DeleteRangeCommand;
 
 const noBytes = new Uint8Array(0);
 
@@ -48,13 +47,8 @@ export function rangeIn(parameters: Parameters): { range: KeyRange; prefix: Uint
   return { range, prefix: commonPrefix(range) };
 }
 
-export function listCallIn(parameters: Parameters): ListCall {
-  const query = listQueryIn(parameters);
-  const hasTimes = flagIn(parameters, 'expires');
-  const isPlain = query.delimiter.length === 0 && query.wanted !== 'count';
-  if (hasTimes && (!isPlain || query.consistency === 'eventual'))
-    throw malformed('expires goes without count, delimiter and consistency');
-  return { type: 'list', query, hasTimes };
+export function listCallIn(parameters: Parameters): ListCommand {
+  return { type: 'list', query: listQueryIn(parameters), withExpiry: flagIn(parameters, 'expires') };
 }
 
 function listQueryIn(parameters: Parameters): RangeQuery {
@@ -79,24 +73,13 @@ function listQueryIn(parameters: Parameters): RangeQuery {
  * Every key is deleted only by who says so: `prefix=$NAME` is an empty prefix where the name was forgotten.
  * A dry run is a count.
  */
-export function deletionIn(parameters: Parameters): ListCall {
+export function deletionIn(parameters: Parameters): RangeCommand {
   const { range } = rangeIn(parameters);
   const isAll = range.end === null && Buffer.compare(range.start, firstPlace) === 0;
   if (isAll !== flagIn(parameters, 'all'))
     throw malformed(isAll ? 'this would delete every key: say all=true if it should' : 'all takes no range');
   if (!flagIn(parameters, 'dryRun')) return { type: 'deleteRange', range };
-  return { type: 'list', query: rangeQuery(range, rowsMax, 'count'), hasTimes: false };
-}
-
-/** All keys of a range, without levels. */
-export function rangeQuery(range: KeyRange, limit: number, wanted: RangeQuery['wanted']): RangeQuery {
-  const plain = {
-    isReverse: false,
-    consistency: 'linearizable',
-    delimiter: noBytes,
-    prefix: noBytes,
-  } as const;
-  return { ...plain, range, limit, wanted, bytesMax: pageBytesMax };
+  return { type: 'list', query: rangeQuery(range, rowsMax, 'count'), withExpiry: false };
 }
 
 const notOfCounts = new Set(['after', 'limit', 'reverse', 'delimiter', 'values']);
@@ -141,5 +124,5 @@ function limitIn(parameters: Parameters): number {
 }
 
 function malformed(why: string): KvorumError {
-  return new KvorumError('malformed-query', `The query is refused: ${why}.`);
+  return new KvorumError('malformed-query', `Nothing was applied: ${why}.`);
 }

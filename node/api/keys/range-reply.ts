@@ -5,15 +5,12 @@ import type { RangeRow } from '../../../core/protocol/range-read.js';
 import { problemReply } from '../../../platform/http/reply.js';
 import type { Reply } from '../../../platform/http/reply.js';
 import { formatVersion } from '../../service/versions.js';
-import { errorCodeOf } from '../kv-reply.js';
+import { errorCodeOf, textOf } from '../kv-reply.js';
 import { timeLeft, valueFields } from '../../service/row-form.js';
-import { nameInVersion } from './deadlines.js';
+import { nameInVersion } from '../../service/deadlines.js';
+import type { ListCommand, ListResult } from '../../service/operations/list.js';
 
 export type RangeFailure = Exclude<RangeResult, { type: 'found' }>;
-
-function textOf(key: Uint8Array): string {
-  return Buffer.from(key.buffer, key.byteOffset, key.length).toString('utf8');
-}
 
 export function jsonRow({ key, version, contentType, value }: RangeRow, hasValue: boolean): object {
   if (version === null) return { prefix: textOf(key) };
@@ -26,18 +23,14 @@ export function jsonRow({ key, version, contentType, value }: RangeRow, hasValue
   };
 }
 
-/** `times`: how long keys have, by their names in the version that ends. */
-export function listReply(
-  result: RangeResult,
-  wanted: 'keys' | 'values' | 'count',
-  times: ReadonlyMap<string, number> = new Map(),
-): Reply {
+/** Formats a page of a listing, or a count. */
+export function listReply({ query: { wanted } }: ListCommand, result: ListResult): Reply {
   if (result.type !== 'found') return failureReply(result);
-  const { rows, count, next } = result;
+  const { rows, count, next, times } = result;
   if (wanted === 'count') return jsonReply({ count });
   const last = rows.at(-1);
   const keys = rows.map((row) => {
-    const left = times.size === 0 ? undefined : times.get(nameInVersion(row));
+    const left = times?.get(nameInVersion(row));
     return { ...jsonRow(row, wanted === 'values'), ...timeLeft(left) };
   });
   return jsonReply(next === null || last === undefined ? { keys } : { keys, after: textOf(last.key) });

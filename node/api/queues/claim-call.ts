@@ -5,7 +5,7 @@ import { claimSecondsMax, queueBytesMax } from '../../../core/protocol/queue.js'
 import { hasTag } from '../../../core/ring/hash.js';
 import type { RequestHead } from '../http/request-head.js';
 import { parseQuery } from '../key-path.js';
-import { checkIdempotencyKey } from '../kv-call.js';
+import { checkIdempotencyKey } from '../request-fields.js';
 import { waitIn } from '../watch/watch-call.js';
 
 export interface ClaimCall {

@@ -9,7 +9,7 @@ import type { Client, Endpoint } from '../endpoint.js';
 import { formatVersion } from '../../service/versions.js';
 import type { RequestHead } from '../http/request-head.js';
 import type { SplitTarget } from '../key-path.js';
-import type { RangeServices } from '../keys/list-endpoint.js';
+import type { RangeServices } from '../streaming-services.js';
 import { resultOf, transactionOperation } from '../../service/store-operations.js';
 import { failureReply, json, replayedField, rowJson } from '../transactions/transaction-reply.js';
 import { parseClaim } from './claim-call.js';
@@ -70,7 +70,7 @@ export class ClaimEndpoint implements Endpoint<ClaimCall> {
     this.transact({ operations }, idempotencyKey, (outcome) => {
       const result = resultOf(outcome);
       const [job] = result?.rows ?? [];
-      if (outcome.type !== 'applied' || job === undefined) return done(failureReply(outcome, result));
+      if (outcome.type !== 'applied' || job === undefined) return done(failureReply(outcome));
       // An unscoped idempotency record has a checksum that can be forged, so it may name another queue.
       if (!beginsWith(job.key, queue)) return done(problemReply('idempotency-key-reused', usedBefore));
       if (outcome.replayed) return this.renewRepeated(call, job, done);
@@ -94,7 +94,7 @@ export class ClaimEndpoint implements Endpoint<ClaimCall> {
         return done(claimReply(job, ttlMs, { ...outcome, replayed: true }));
       const detail = 'The job was handed out by the first request, and is not held for it any more.';
       const isOver = result?.outcome === 'condition';
-      done((isOver ? null : failureReply(outcome, result)) ?? problemReply('lease-over', detail));
+      done((isOver ? null : failureReply(outcome)) ?? problemReply('lease-over', detail));
     });
   }
 

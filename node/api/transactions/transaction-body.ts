@@ -1,127 +1,104 @@
-/** What a transaction asks for, checked and understood before anything of it is performed. */
-import { Buffer } from 'node:buffer';
-import { KvorumError } from '../../../core/errors.js';
+/** Parses the body of a transaction request. */
 import { keyBytesMost } from '../../../core/limits.js';
 import type { Limits } from '../../../core/limits.js';
-import { keyText } from '../../../core/protocol/entry.js';
-import { transactionItemsMax } from '../../../core/protocol/transaction.js';
-import type { Transaction, TransactionOperation } from '../../../core/protocol/transaction.js';
 import { queueBytesMax } from '../../../core/protocol/queue.js';
-import { hasTag, tagOf } from '../../../core/ring/hash.js';
-import { parseVersion } from '../../service/versions.js';
+import { transactionItemsMax } from '../../../core/protocol/transaction.js';
+import { hasTag } from '../../../core/ring/hash.js';
+import type { Append } from '../../service/operations/append.js';
+import type { Increment } from '../../service/operations/increment.js';
+import type { TransactionCommand, TransactionWrite } from '../../service/operations/transaction.js';
 import { keyIn, malformedBody, typeIn, valueIn } from '../../service/row-form.js';
+import { parseVersion } from '../../service/versions.js';
+import {
+  conditionFields,
+  deleteFields,
+  parseCondition,
+  parseDelete,
+  parsePut,
+  putFields,
+} from '../../service/write-fields.js';
+import { ttlMsOf } from '../../service/write.js';
+import { checkFields, objectIn, opIn, parseJson } from '../json-body.js';
+import type { Fields } from '../json-body.js';
 
-type Fields = Readonly<Record<string, unknown>>;
-
-const partNames = ['if', 'do', 'read'];
-const fieldsOf: Record<string, readonly string[]> = {
-  put: ['op', 'key', 'value', 'base64', 'type'],
-  delete: ['op', 'key'],
-  increment: ['op', 'key', 'by', 'min', 'max'],
-  append: ['op', 'key', 'value', 'base64', 'type'],
+const fieldsByOp = {
+  put: putFields,
+  delete: deleteFields,
+  increment: ['key', 'by', 'min', 'max', 'ttl', ...conditionFields],
+  append: ['key', 'value', 'base64', 'type'],
 };
-const plain = { contentType: '', value: new Uint8Array(0), by: 0, min: null, max: null };
 
-/** Throws {@link KvorumError}. */
-export function parseTransaction(body: Uint8Array, limits: Limits): Transaction {
+/** Returns the command that a body describes. Throws `KvorumError`. */
+export function parseTransaction(
+  body: Uint8Array,
+  idempotencyKey: string,
+  limits: Limits,
+): TransactionCommand {
   const parts = objectIn(parseJson(body), 'the body');
-  const unknown = Object.keys(parts).find((name) => !partNames.includes(name));
-  if (unknown !== undefined)
-    throw malformedBody('the body', `${JSON.stringify(unknown)} is not if, do or read`);
-  const transaction = {
-    conditions: listIn(parts, 'if').map((row, at) => conditionIn(objectIn(row, `if ${at}`), `if ${at}`)),
-    operations: listIn(parts, 'do').map((row, at) =>
-      operationIn(objectIn(row, `do ${at}`), `do ${at}`, limits),
-    ),
+  checkFields(parts, ['if', 'do', 'read'], 'the body');
+  return {
+    type: 'transaction',
+    conditions: listIn(parts, 'if').map((row, at) => parseIf(objectIn(row, `if ${at}`), `if ${at}`)),
+    writes: listIn(parts, 'do').map((row, at) => parseWrite(objectIn(row, `do ${at}`), `do ${at}`, limits)),
     reads: listIn(parts, 'read').map((key, at) => keyIn({ key }, `read ${at}`, keyBytesMost)),
+    idempotencyKey,
   };
-  checkKeys(transaction);
-  checkResultRows(transaction);
-  return transaction;
-}
-
-function parseJson(body: Uint8Array): unknown {
-  try {
-    return JSON.parse(Buffer.from(body.buffer, body.byteOffset, body.length).toString('utf8'));
-  } catch (error) {
-    throw malformedBody('the body', `it is not JSON (${(error as Error).message})`);
-  }
-}
-
-function objectIn(value: unknown, where: string): Fields {
-  if (typeof value === 'object' && value !== null && !Array.isArray(value)) return value as Fields;
-  throw malformedBody(where, 'it is a JSON object');
 }
 
 function listIn(parts: Fields, name: string): unknown[] {
   const list = parts[name] ?? [];
-  if (!Array.isArray(list)) throw malformedBody(name, 'it is a list');
+  if (!Array.isArray(list)) throw malformedBody(name, 'it must be an array');
   if (list.length <= transactionItemsMax) return list as unknown[];
   throw malformedBody(name, `it has ${list.length} items, ${transactionItemsMax} are allowed`);
 }
 
-function conditionIn(row: Fields, where: string): Transaction['conditions'][number] {
-  const { version, absent, exists, ...rest } = row;
-  const key = keyIn(rest, where, keyBytesMost);
-  const given = [version, absent, exists].filter((condition) => condition !== undefined);
-  if (given.length !== 1 || Object.keys(rest).length > 1)
-    throw malformedBody(where, 'it is a key with one of version, absent and exists');
+function parseIf(row: Fields, where: string): TransactionCommand['conditions'][number] {
+  checkFields(row, ['key', 'version', 'absent', 'exists'], where);
+  const { version, absent, exists } = row;
+  const key = keyIn(row, where, keyBytesMost);
+  if ([version, absent, exists].filter((condition) => condition !== undefined).length !== 1)
+    throw malformedBody(where, 'it needs exactly one of version, absent and exists');
   if (version === undefined) {
     if (absent !== true && exists !== true) throw malformedBody(where, 'absent and exists can only be true');
     return { key, version: null, exists: exists === true };
   }
   const parsed = typeof version === 'string' ? parseVersion(version) : null;
-  if (parsed === null) throw malformedBody(where, 'version is like 486597520-17');
+  if (parsed === null) throw malformedBody(where, 'version must be a version such as 486597520-17');
   return { key, version: parsed, exists: true };
 }
 
-function operationIn(row: Fields, where: string, limits: Limits): TransactionOperation {
-  const { op } = row;
-  const known = typeof op === 'string' && Object.hasOwn(fieldsOf, op) ? fieldsOf[op] : undefined;
-  if (known === undefined) throw malformedBody(where, 'op is put, delete, increment or append');
-  const unknown = Object.keys(row).find((name) => !known.includes(name));
-  if (unknown !== undefined) throw malformedBody(where, `${JSON.stringify(unknown)} is no field of it`);
-  if (op === 'delete') return { ...plain, type: 'delete', key: keyIn(row, where, keyBytesMost) };
+function parseWrite(row: Fields, where: string, limits: Limits): TransactionWrite {
+  switch (opIn(row, fieldsByOp, where)) {
+    case 'put':
+      return parsePut(row, where, limits);
+    case 'delete':
+      return parseDelete(row, where);
+    case 'increment':
+      return parseIncrement(row, where, limits);
+    case 'append':
+      return parseAppend(row, where, limits);
+  }
+}
+
+function parseIncrement(row: Fields, where: string, limits: Limits): Increment {
+  const integer = (name: string): number => {
+    if (Number.isSafeInteger(row[name])) return row[name] as number;
+    throw malformedBody(where, `${name} must be an integer`);
+  };
+  return {
+    type: 'increment',
+    key: keyIn(row, where, limits.keyBytesMax),
+    by: integer('by'),
+    min: (row.min ?? null) === null ? null : integer('min'),
+    max: (row.max ?? null) === null ? null : integer('max'),
+    condition: parseCondition(row, where),
+    ttlMs: row.ttl === undefined ? null : ttlMsOf(row.ttl, 'ttl', where),
+  };
+}
+
+function parseAppend(row: Fields, where: string, limits: Limits): Append {
   const key = keyIn(row, where, limits.keyBytesMax);
-  if (op === 'append' && (!hasTag(key) || key.length > queueBytesMax))
+  if (!hasTag(key) || key.length > queueBytesMax)
     throw malformedBody(where, 'key names a queue, which has a {tag}, such as {jobs}/');
-  if (op === 'put' || op === 'append')
-    return {
-      ...plain,
-      type: op,
-      key,
-      contentType: typeIn(row, where),
-      value: valueIn(row, where, limits),
-    };
-  const [by, min, max] = [row.by, row.min ?? null, row.max ?? null];
-  for (const number of [by, min ?? 0, max ?? 0])
-    if (!Number.isSafeInteger(number)) throw malformedBody(where, 'by, min and max are whole numbers');
-  return { ...plain, type: 'increment', key, by: Number(by), min: numberOr(min), max: numberOr(max) };
-}
-
-function numberOr(value: unknown): number | null {
-  return value === null ? null : Number(value);
-}
-
-/** Keys that share a partition by chance are refused too: with more partitions they would not. */
-function checkKeys({ conditions, operations, reads }: Transaction): void {
-  const keys = [...conditions, ...operations].map(({ key }) => key).concat(reads);
-  const [first] = keys;
-  if (first === undefined) throw malformedBody('the body', 'it names no key');
-  const names = new Set(keys.map(keyText));
-  const tag = tagOf(first);
-  if (names.size > 1 && (tag === null || !keys.every((key) => tagOf(key) === tag)))
-    throw new KvorumError(
-      'different-tags',
-      'Nothing was applied: all keys need the same {tag}, such as {order-7}:state and {order-7}:cart.',
-    );
-  if (new Set(operations.map(({ key }) => keyText(key))).size < operations.length)
-    throw malformedBody('do', 'it names a key twice');
-}
-
-/** Checks that the result, which has one row per append and per read, can be encoded. */
-function checkResultRows({ operations, reads }: Transaction): void {
-  const rows = operations.filter(({ type }) => type === 'append').length + reads.length;
-  if (rows > transactionItemsMax)
-    throw malformedBody('the body', `it has ${rows} appends and reads, the limit is ${transactionItemsMax}`);
+  return { type: 'append', key, contentType: typeIn(row, where), value: valueIn(row, where, limits) };
 }

@@ -1,36 +1,28 @@
-/** `/v1/txn`: operations on keys of one `{tag}`, all of them or none. */
+/** `/v1/txn`: atomic operations on keys of one `{tag}`. */
 import { KvorumError } from '../../../core/errors.js';
 import type { Limits } from '../../../core/limits.js';
-import type { Transaction } from '../../../core/protocol/transaction.js';
-import { transactionFormat } from '../../../core/protocol/transaction.js';
-import { requireDataFormat } from '../../../core/ring/data-format.js';
-import { errorReply } from '../../../platform/http/reply.js';
 import type { Reply } from '../../../platform/http/reply.js';
-import { transactionOperation } from '../../service/store-operations.js';
+import type { KvService } from '../../service/kv-service.js';
+import type { Caller } from '../../service/operation.js';
+import type { TransactionCommand } from '../../service/operations/transaction.js';
 import type { Endpoint } from '../endpoint.js';
 import type { RequestHead } from '../http/request-head.js';
-import type { RangeServices } from '../keys/list-endpoint.js';
-import { checkIdempotencyKey } from '../kv-call.js';
 import { parseQuery } from '../key-path.js';
 import type { SplitTarget } from '../key-path.js';
+import { checkIdempotencyKey, rejectConditions } from '../request-fields.js';
 import { parseTransaction } from './transaction-body.js';
 import { transactionReply } from './transaction-reply.js';
 
-export interface TransactionCall {
-  type: 'transaction';
-  idempotencyKey: string;
-  /** Names no key until the body is read. */
-  transaction: Transaction;
-}
-
-const unread: Transaction = { conditions: [], operations: [], reads: [] };
-
-export class TransactionEndpoint implements Endpoint<TransactionCall> {
+export class TransactionEndpoint implements Endpoint<TransactionCommand> {
+  readonly executesCommands = true;
   readonly bodyBytesMax: number;
 
-  constructor(private readonly services: RangeServices & { limits: Limits }) {
-    // It becomes one entry of the log, like a value.
-    this.bodyBytesMax = services.limits.valueBytesMax;
+  constructor(
+    private readonly service: KvService,
+    private readonly limits: Limits,
+  ) {
+    // A transaction becomes one log entry, like a value.
+    this.bodyBytesMax = limits.valueBytesMax;
   }
 
   bodyTooLarge(): KvorumError {
@@ -38,38 +30,25 @@ export class TransactionEndpoint implements Endpoint<TransactionCall> {
     return new KvorumError('body-too-large', text);
   }
 
-  accept(head: RequestHead, { query }: SplitTarget): TransactionCall {
+  /** Returns an empty transaction, so that the client is authenticated before the body is read. */
+  accept(head: RequestHead, { query }: SplitTarget): TransactionCommand {
     parseQuery(query, []);
+    rejectConditions(head);
     const idempotencyKey = checkIdempotencyKey(head.idempotencyKey);
-    return { type: 'transaction', idempotencyKey, transaction: unread };
+    return { type: 'transaction', conditions: [], writes: [], reads: [], idempotencyKey };
   }
 
-  complete(call: TransactionCall, body: Uint8Array): TransactionCall {
-    return { ...call, transaction: parseTransaction(body, this.services.limits) };
+  complete({ idempotencyKey }: TransactionCommand, body: Uint8Array): TransactionCommand {
+    return parseTransaction(body, idempotencyKey, this.limits);
   }
 
   perform(
-    method: string,
-    { idempotencyKey, transaction }: TransactionCall,
+    _method: string,
+    command: TransactionCommand,
     _body: Uint8Array,
     respond: (reply: Reply) => void,
+    caller: Caller,
   ): void {
-    const { store, clock, metrics, limits } = this.services;
-    const startedAt = clock.now();
-    const answer = (reply: Reply) => {
-      metrics.answered(method, reply.status, clock.now() - startedAt);
-      respond(reply);
-    };
-    try {
-      const operation = transactionOperation(transaction, idempotencyKey, limits);
-      requireDataFormat(store.ring(), transactionFormat);
-      store.write(operation, (outcome) => {
-        metrics.outcome('write', outcome);
-        answer(transactionReply(transaction, outcome));
-      });
-    } catch (error) {
-      if (!(error instanceof KvorumError)) throw error;
-      answer(errorReply(error));
-    }
+    this.service.execute(caller, command, transactionReply, respond);
   }
 }

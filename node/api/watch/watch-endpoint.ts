@@ -7,7 +7,7 @@ import { parseCursor } from '../../watch/cursor.js';
 import type { Positions } from '../../watch/cursor.js';
 import type { Client, Endpoint } from '../endpoint.js';
 import type { RequestHead } from '../http/request-head.js';
-import type { RangeServices } from '../keys/list-endpoint.js';
+import type { RangeServices } from '../streaming-services.js';
 import type { SplitTarget } from '../key-path.js';
 import { LongPoll } from './long-poll.js';
 import { parseWatch, partitionsOf } from './watch-call.js';

@@ -122,7 +122,7 @@ describe('a batch', () => {
     ['no list', { op: 'get', key: 'a' }, 'the body'],
     ['an unknown operation', [put('a'), { op: 'frob', key: 'a' }], 'operation 1'],
     ['an operation from the prototype', [{ op: 'constructor', key: 'a' }], 'operation 0'],
-    ['an unknown field', [{ ...put('a'), ttl: 3 }], '"ttl"'],
+    ['an unknown field', [{ ...put('a'), expires: 3 }], '"expires"'],
     ['no key', [{ op: 'get' }], 'key'],
     ['an empty key', [{ op: 'get', key: '' }], 'key'],
     ['a long key', [put('k'.repeat(1_025))], '1025'],

@@ -155,38 +155,32 @@ const item = versioned.chain(([one, version]) =>
 );
 /** What is not here shows and changes no key. */
 const asked: Record<Exclude<Call['type'], 'import' | 'explain' | 'view'>, fc.Arbitrary<Asked>> = {
-  read: fc
+  get: fc
     .tuple(
       conditioned,
       fc.constantFrom('GET', 'HEAD'),
-      fc.constantFrom('', '&wait=0', '&consistency=eventual'),
+      fc.constantFrom('', '&wait=0', '&consistency=eventual', '&expires=true'),
     )
     .map(([[one, headers], method, more]) => ({ method, path: at(one) + more, headers })),
-  timedRead: conditioned.map(([one, headers]) => {
-    return { method: 'GET', path: `${at(one)}&expires=true`, headers };
-  }),
-  pastRead: versioned.map(([one, version]) => ({ method: 'GET', path: `${at(one)}&version=${version}` })),
+  getVersion: versioned.map(([one, version]) => ({ method: 'GET', path: `${at(one)}&version=${version}` })),
   history: key.map((one) => ({
     method: 'GET',
     path: `/v1/history?key=${encodeURIComponent(one)}&values=true`,
   })),
-  write: fc
-    .tuple(conditioned, fc.constantFrom('PUT', 'DELETE'))
-    .filter(([[, headers], method]) => method === 'PUT' || headers['If-None-Match'] === undefined)
-    .map(([[one, headers], method]) => ({
-      ...{ method, path: at(one), headers },
-      ...(method === 'PUT' ? { body: '5' } : {}),
-    })),
-  increment: key.map((one) => ({ method: 'POST', path: `${at(one)}&increment=1` })),
-  lease: fc
-    .tuple(conditioned, fc.boolean())
-    .filter(([[, headers]]) => headers['If-None-Match']?.startsWith('"') !== true)
-    .map(([[one, headers], isNew]) =>
-      isNew
-        ? { method: 'PUT', path: `${at(one)}&ttl=60`, headers, body: '5' }
-        : { method: 'POST', path: `${at(one)}&renew=60`, headers: { 'If-Match': '*', ...headers } },
-    )
-    .filter(({ headers }) => Object.keys(headers).length < 2),
+  put: fc
+    .tuple(conditioned, fc.constantFrom('', '&ttl=60', '&ttl=keep'))
+    .map(([[one, headers], more]) => ({ method: 'PUT', path: at(one) + more, headers, body: '5' })),
+  delete: conditioned.map(([one, headers]) => ({ method: 'DELETE', path: at(one), headers })),
+  increment: conditioned.map(([one, headers]) => ({
+    method: 'POST',
+    path: `${at(one)}&increment=1`,
+    headers,
+  })),
+  renew: versioned.chain(([one, version]) =>
+    fc
+      .constantFrom('*', `"${version}"`)
+      .map((tag) => ({ method: 'POST', path: `${at(one)}&renew=60`, headers: { 'If-Match': tag } })),
+  ),
   append: queue.map((one) => ({ method: 'POST', path: `${at(one)}&append`, body: '5' })),
   claim: queue.map((one) => ({ method: 'POST', path: `/v1/claim?prefix=${encodeURIComponent(one)}&ttl=60` })),
   release: versioned.chain(([one, version]) =>
@@ -318,7 +312,7 @@ describe('what a client may not read or change', () => {
     isFoundIfForgotten(type, 0, request),
   );
 
-  it.each(['write', 'increment', 'lease', 'batch', 'transaction', 'claim', 'release'] as const)(
+  it.each(['put', 'delete', 'increment', 'renew', 'batch', 'transaction', 'claim', 'release'] as const)(
     'is found to be told if only the first thing that %s needs is asked for',
     (type) => isFoundIfForgotten(type, 1, asked[type]),
   );

@@ -85,7 +85,7 @@ describe('a transaction', () => {
     ['no key', {}, 'malformed-body'],
     ['an unknown part', { then: [] }, 'malformed-body'],
     ['an unknown operation', { do: [{ op: 'append', key: 'a' }] }, 'malformed-body'],
-    ['an unknown field', { do: [{ ...put('a'), ttl: 1 }] }, 'malformed-body'],
+    ['an unknown field', { do: [{ ...put('a'), expires: 1 }] }, 'malformed-body'],
     ['two conditions in one', { if: [{ key: 'a', absent: true, exists: true }] }, 'malformed-body'],
     ['a fraction', { do: [{ op: 'increment', key: 'a', by: 0.5 }] }, 'malformed-body'],
     ['a list', [], 'malformed-body'],

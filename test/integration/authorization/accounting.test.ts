@@ -2,7 +2,6 @@
 import { afterEach, beforeEach, describe, expect, it, jest } from '@jest/globals';
 import { encodeResult } from '../../../core/protocol/transaction.js';
 import { failureReply } from '../../../node/api/transactions/transaction-reply.js';
-import { resultOf } from '../../../node/service/store-operations.js';
 import { admin, SecuredApi, serialize, until } from './secured-api.js';
 import type { HttpRequest } from './secured-api.js';
 
@@ -140,7 +139,7 @@ it('omits the row that an older primary returns when the owner of a dependent ke
     type: 'unchanged',
     result: encodeResult({ outcome: 'noOwner', numbers: [], rows }),
   } as const;
-  const reply = failureReply(outcome, resultOf(outcome));
+  const reply = failureReply(outcome);
   expect(reply?.status).toBe(412);
   expect(Buffer.from(reply?.body ?? '').toString()).not.toContain('canary');
 });

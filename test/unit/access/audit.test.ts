@@ -4,6 +4,7 @@ import type { KvorumError } from '../../../core/errors.js';
 import { AccessGate } from '../../../node/api/access/access-gate.js';
 import type { Visit } from '../../../node/api/access/gate.js';
 import type { Call } from '../../../node/api/calls.js';
+import { getCommand } from '../../../node/service/operations/get.js';
 import { AuditLog } from '../../../platform/access/audit-log.js';
 import type { AuditLevel } from '../../../platform/access/audit-log.js';
 import type { AuthMode } from '../../../platform/access/auth-mode.js';
@@ -14,12 +15,10 @@ const key = Buffer.from('shop/1');
 const range = { start: Buffer.from('shop/'), end: Buffer.from('shop0') };
 const visit = { authorization: `Bearer ${token}`, requestId: 'order-1', address: '10.0.0.7' };
 const put: Call = {
-  type: 'write',
-  encodedKey: '',
-  operation: {
-    ...{ type: 'put', key, value: Buffer.from('secret'), contentType: '', idempotencyKey: '' },
-    precondition: { type: 'ifNoneMatch', versions: null },
-  },
+  ...{ type: 'put', key, value: Buffer.from('secret'), contentType: '', idempotencyKey: '' },
+  condition: { type: 'ifNoneMatch', versions: null },
+  expiry: null,
+  waitMs: null,
 };
 
 function audited(level: AuditLevel, mode: AuthMode = 'enforce') {
@@ -121,8 +120,7 @@ describe('the audit log', () => {
     (level, result) => {
       const { gate, ask, output } = audited(level);
       output.backlogBytes = 17 * 1024 * 1024;
-      const operation = { key, consistency: 'linearizable', atLeast: null, headOnly: false } as const;
-      const get: Call = { type: 'read', operation, ifMatch: null, ifNoneMatch: null, waitMs: 0 };
+      const get = getCommand(key);
       expect([ask(put), ask({ type: 'import' }), ask(get)]).toEqual([result, result, 'performed']);
       expect(gate.delayMs(visit) > 0).toBe(result === 'overloaded');
       output.backlogBytes = 0;

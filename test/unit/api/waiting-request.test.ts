@@ -1,26 +1,25 @@
 /** Requests with `wait=` end when their client loses its permissions. */
 import { expect, it } from '@jest/globals';
-import { PatientAsking } from '../../../node/api/watch/patient-request.js';
-import type { Reply } from '../../../platform/http/reply.js';
+import { KeyWait } from '../../../node/service/key-wait.js';
 
 it('does not start to wait after a revocation during the first read', () => {
-  const reads: ((reply: Reply) => void)[] = [];
+  const reads: ((result: { type: string }) => void)[] = [];
   const listeners: (() => void)[] = [];
-  const statuses: number[] = [];
+  const results: string[] = [];
   const watch = { start: () => undefined, stop: () => undefined };
   const store = { ring: () => ({ partitionCount: 1 }), watch: () => watch };
-  new PatientAsking(
+  new KeyWait<{ type: string }>(
     {
       key: Uint8Array.of(97),
       waitMs: 1,
-      ask: (done) => reads.push(done),
-      isWaitedOver: ({ status }) => status === 404,
-      respond: ({ status }) => statuses.push(status),
+      attempt: (done) => reads.push(done),
+      shouldWait: ({ type }) => type === 'missing',
+      done: ({ type }) => results.push(type),
     },
-    { store, clock: { now: () => 0 } } as never,
+    { store, clock: { now: () => 0 }, timers: { after: () => () => undefined } } as never,
     { isGone: false, whenBarred: (end) => listeners.push(end) },
   ).start();
   for (const revoke of listeners) revoke();
-  reads[0]?.({ status: 404, headers: [], body: '' });
-  expect(statuses).toEqual([404]);
+  reads[0]?.({ type: 'missing' });
+  expect(results).toEqual(['missing']);
 });

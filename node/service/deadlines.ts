@@ -1,21 +1,21 @@
 /** Which keys of a range end by themselves, and when: it is hidden beside them, in the same order. */
 import { Buffer } from 'node:buffer';
-import { keyText } from '../../../core/protocol/entry.js';
-import { deadlineKey, parseDeadline } from '../../../core/protocol/expiry.js';
-import { placeAfter } from '../../../core/protocol/key-range.js';
-import type { KeyRange } from '../../../core/protocol/key-range.js';
-import type { RangeQuery } from '../../../core/protocol/range-query.js';
-import { placeBytesMax } from '../../../core/protocol/range-read.js';
-import type { RangeRow } from '../../../core/protocol/range-read.js';
-import type { Store } from '../../ports.js';
-import type { RangeFailure } from './range-reply.js';
+import { keyText } from '../../core/protocol/entry.js';
+import { deadlineKey, parseDeadline } from '../../core/protocol/expiry.js';
+import { placeAfter } from '../../core/protocol/key-range.js';
+import type { KeyRange } from '../../core/protocol/key-range.js';
+import type { NotApplied } from '../../core/protocol/operation.js';
+import type { RangeQuery } from '../../core/protocol/range-query.js';
+import { placeBytesMax } from '../../core/protocol/range-read.js';
+import type { RangeRow } from '../../core/protocol/range-read.js';
+import type { Store } from '../ports.js';
 
 /**
  * Milliseconds that are left, or -1 if it ends with another key: by the key's name in the version that ends.
  * One that was written since stays.
  */
 export type Times = Map<string, number>;
-type Done = (times: Times | RangeFailure) => void;
+type Done = (times: Times | NotApplied) => void;
 
 /** Behind all keys. */
 const last = Uint8Array.of(0xff);
@@ -30,7 +30,12 @@ function placeOf(key: Uint8Array): Uint8Array {
 }
 
 /** `query`: what the keys themselves are listed with. */
-export function timesIn(store: Store, query: RangeQuery, { start, end }: KeyRange, done: Done): void {
+export function timesIn(
+  store: Pick<Store, 'list'>,
+  query: RangeQuery,
+  { start, end }: KeyRange,
+  done: Done,
+): void {
   const form = { delimiter: new Uint8Array(0), isReverse: false, wanted: 'values' } as const;
   const range = { start: placeOf(start), end: placeOf(end ?? last) };
   const times: Times = new Map();
@@ -50,7 +55,12 @@ export function timesIn(store: Store, query: RangeQuery, { start, end }: KeyRang
 }
 
 /** Of the keys on a page. */
-export function timesOf(store: Store, query: RangeQuery, rows: readonly RangeRow[], done: Done): void {
+export function timesOf(
+  store: Pick<Store, 'list'>,
+  query: RangeQuery,
+  rows: readonly RangeRow[],
+  done: Done,
+): void {
   const [one, other] = [rows[0]?.key, rows.at(-1)?.key];
   if (one === undefined || other === undefined) return done(new Map());
   const [start, end] = Buffer.compare(one, other) < 0 ? [one, other] : [other, one];

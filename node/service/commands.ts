@@ -1,0 +1,49 @@
+/** The registry of operations. Each key is the `type` of the operation's command. */
+import type { Need } from '../../core/access/rights.js';
+import type { Operation, Tagged } from './operation.js';
+import { append } from './operations/append.js';
+import { batch } from './operations/batch.js';
+import { deleteRange } from './operations/delete-range.js';
+import { deleteKey } from './operations/delete.js';
+import { getVersion } from './operations/get-version.js';
+import { get } from './operations/get.js';
+import { history } from './operations/history.js';
+import { increment } from './operations/increment.js';
+import { list } from './operations/list.js';
+import { put } from './operations/put.js';
+import { release } from './operations/release.js';
+import { renew } from './operations/renew.js';
+import { transaction } from './operations/transaction.js';
+
+const operations = {
+  append,
+  batch,
+  delete: deleteKey,
+  deleteRange,
+  get,
+  getVersion,
+  history,
+  increment,
+  list,
+  put,
+  release,
+  renew,
+  transaction,
+};
+
+type Operations = typeof operations;
+
+export type Command = Parameters<Operations[keyof Operations]['run']>[0];
+
+/** The result type of a command. */
+export type ResultOf<C extends Command> = Parameters<Parameters<Operations[C['type']]['run']>[3]>[0] & Tagged;
+
+/** Returns the operation that implements a command. */
+export function operationFor<C extends Command>(command: C): Operation<C, ResultOf<C>> {
+  return operations[command.type] as Operation<C, ResultOf<C>>;
+}
+
+/** Returns the permissions that a command requires. */
+export function permissionsOf(command: Command): readonly Need[] {
+  return operationFor(command).permissions(command);
+}

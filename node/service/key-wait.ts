@@ -1,0 +1,119 @@
+/** Repeats an attempt whenever a key changes, until its result is final or the wait times out. */
+import { keyText } from '../../core/protocol/entry.js';
+import { partitionOf } from '../../core/ring/hash.js';
+import type { Watch, WatchSink } from '../ports.js';
+import type { Caller, OperationContext } from './operation.js';
+
+/** A result that may have been waited for. */
+export type Waited<Result> = Result & {
+  /** Milliseconds between the arrival of the request and its last attempt. Set only if it could wait. */
+  waitedMs?: number;
+};
+
+export interface WaitRequest<Result> {
+  key: Uint8Array;
+  waitMs: number;
+  attempt(done: (result: Result) => void): void;
+  /** Returns whether the caller prefers waiting to receiving this result. */
+  shouldWait(result: Result): boolean;
+  /** Receives the result of the last attempt. */
+  done(result: Waited<Result>): void;
+}
+
+export class KeyWait<Result extends object> implements WatchSink {
+  private readonly startedAt: number;
+  private attemptedAt = 0;
+  /** Null while an attempt is in flight. */
+  private result: Result | null = null;
+  private hasChanged = false;
+  private isLast = false;
+  private isFinished = false;
+  private watch: Watch | null = null;
+  private cancelTimer: (() => void) | null = null;
+
+  constructor(
+    private readonly request: WaitRequest<Result>,
+    private readonly context: Pick<OperationContext, 'store' | 'clock' | 'timers'>,
+    private readonly caller: Pick<Caller, 'isGone' | 'whenBarred'>,
+  ) {
+    this.startedAt = context.clock.now();
+  }
+
+  start(): void {
+    // Permissions can be revoked during the first attempt too.
+    this.caller.whenBarred(() => this.stop());
+    this.attempt();
+  }
+
+  changes(): boolean {
+    this.wake();
+    return true;
+  }
+
+  /** Retries, because the watch does not report changes between the first attempt and its start. */
+  live(): boolean {
+    this.wake();
+    return true;
+  }
+
+  gone(): void {
+    this.attemptLast();
+  }
+
+  ended(): void {
+    this.attemptLast();
+  }
+
+  private attempt(): void {
+    this.result = null;
+    this.hasChanged = false;
+    this.attemptedAt = this.context.clock.now();
+    this.request.attempt((result) => this.attempted(result));
+  }
+
+  private attempted(result: Result): void {
+    this.result = result;
+    if (this.isLast || !this.request.shouldWait(result)) return this.finish(result);
+    if (this.watch === null) this.startWatch(result);
+    else if (this.hasChanged) this.wake();
+  }
+
+  private startWatch(result: Result): void {
+    const { store, timers } = this.context;
+    const ring = store.ring();
+    if (ring === null) return this.finish(result);
+    const { key, waitMs } = this.request;
+    const watched = [{ text: keyText(key), isPrefix: false }];
+    const partitions = [partitionOf(key, ring.partitionCount)];
+    this.cancelTimer = timers.after(waitMs, () => this.attemptLast());
+    this.watch = store.watch({ watched, partitions, since: null }, this);
+    this.watch.start();
+  }
+
+  /** Retries, unless the client has disconnected: it would acquire a lock and never release it. */
+  private wake(): void {
+    this.hasChanged = true;
+    if (this.result === null || this.isFinished) return;
+    if (this.caller.isGone) this.finish(this.result);
+    else this.attempt();
+  }
+
+  /** Retries once more, because a silent watch does not prove that the key is unchanged. */
+  private attemptLast(): void {
+    this.isLast = true;
+    this.wake();
+  }
+
+  private stop(): void {
+    this.isLast = true;
+    if (this.result !== null) this.finish(this.result);
+  }
+
+  private finish(result: Result): void {
+    if (this.isFinished) return;
+    this.isFinished = true;
+    this.cancelTimer?.();
+    this.watch?.stop();
+    this.request.done({ ...result, waitedMs: this.attemptedAt - this.startedAt });
+  }
+}

@@ -1,0 +1,160 @@
+/**
+ * The protocol-neutral entry point of the data API. It applies validation, authorization, rate limits, the
+ * data format check, tracing, metrics and auditing to every command. A protocol layer only parses requests
+ * into commands and formats their results.
+ */
+import type { Limits } from '../../core/limits.js';
+import type { WriteOperation, WriteOutcome } from '../../core/protocol/operation.js';
+import { requireDataFormat } from '../../core/ring/data-format.js';
+import type { LatencyHistory } from '../../core/snapshot/latency-history.js';
+import type { Clock, Store, Timers } from '../ports.js';
+import { operationFor } from './commands.js';
+import type { Command, ResultOf } from './commands.js';
+import type { Caller, Operation, OperationContext, Tagged } from './operation.js';
+import type { StoreFailure } from './store-operations.js';
+
+/** Enforces the access policy and writes the audit log. Methods throw `KvorumError` to reject a request. */
+export interface Authorizer {
+  /** True while authentication is disabled. */
+  readonly isOpen: boolean;
+  /** Authenticates the caller and checks its permissions. */
+  check(caller: Caller, request: Tagged): void;
+  /** Charges one request to the caller's rate limit. */
+  admit(caller: Caller): void;
+  /** Charges the request body, immediately before execution. */
+  start(caller: Caller, request: Tagged, bodyBytes: number): void;
+  /** Audits a completed request and charges its response. */
+  answered(caller: Caller, request: Tagged, status: number, responseBytes: number): void;
+}
+
+export interface ServiceMetrics {
+  /** Counts a request and records its latency. */
+  answered(method: string, status: number, tookMs: number): void;
+  /** Counts a request whose duration is not a latency, such as a long poll. */
+  counted(method: string, status: number): void;
+  /** Counts a read or write that the store could not complete. */
+  outcome(access: 'read' | 'write', failure: StoreFailure): void;
+}
+
+/** The parts of a formatted response that the audit log, the metrics and the rate limits record. */
+export interface FormattedResponse {
+  /** The protocol's result code. */
+  readonly status: number;
+  readonly body: { readonly length: number };
+}
+
+export interface KvServiceOptions {
+  store: Store;
+  limits: Limits;
+  clock: Clock;
+  timers: Timers;
+  /** Null disables access control. */
+  authorizer: Authorizer | null;
+  metrics: ServiceMetrics;
+  /** The write latencies that the status page shows. */
+  latency: Pick<LatencyHistory, 'acknowledged'>;
+}
+
+/** A result that may state how long its request waited for a change. */
+type Measurable = Tagged & { waitedMs?: number };
+
+export class KvService {
+  private readonly context: OperationContext;
+
+  constructor(private readonly options: KvServiceOptions) {
+    const { store, limits, clock, timers } = options;
+    this.context = {
+      ...{ store, limits, clock, timers },
+      write: (caller, operation, done) => this.write(caller, operation, done),
+      run: (operation, command, caller, done) => {
+        const startedAt = clock.now();
+        operation.run(command, caller, this.context, (result) => {
+          this.measure(operation, result, clock.now() - startedAt);
+          done(result);
+        });
+      },
+    };
+  }
+
+  /** Returns the authorizer, or null while authentication is disabled. */
+  private get authorizer(): Authorizer | null {
+    const { authorizer } = this.options;
+    return authorizer === null || authorizer.isOpen ? null : authorizer;
+  }
+
+  /**
+   * Checks the caller's permissions, and on the first call charges the request to its rate limit. A protocol
+   * layer calls this before it reads a request body, and again whenever the access policy changes.
+   *
+   * @throws KvorumError if the request is rejected.
+   */
+  authorize(caller: Caller, request: Tagged): void {
+    const { authorizer } = this;
+    authorizer?.check(caller, request);
+    if (caller.authorized === null) authorizer?.admit(caller);
+    caller.authorized = request;
+  }
+
+  /**
+   * Executes a command.
+   *
+   * @param format - Converts the result into a response. Values in the result are valid only during this call.
+   * @param respond - Receives the response, exactly once, after it has been audited.
+   * @throws KvorumError if the command is rejected. Nothing was applied, and `respond` is not called.
+   */
+  execute<C extends Command, Response extends FormattedResponse>(
+    caller: Caller,
+    command: C,
+    format: (command: C, result: ResultOf<C>) => Response,
+    respond: (response: Response) => void,
+  ): void {
+    const { store, clock, metrics } = this.options;
+    const operation = operationFor(command);
+    operation.validate?.(command, null);
+    this.begin(caller, command);
+    if (operation.dataFormat !== undefined) requireDataFormat(store.ring(), operation.dataFormat);
+    const startedAt = clock.now();
+    operation.run(command, caller, this.context, (result) => {
+      const response = format(command, result);
+      const tookMs = clock.now() - startedAt;
+      this.measure(operation, result, tookMs);
+      const isTimed = operation.isLongRunning !== true && (result as Measurable).waitedMs === undefined;
+      if (isTimed) metrics.answered(caller.method, response.status, tookMs);
+      else metrics.counted(caller.method, response.status);
+      this.record(caller, command, response);
+      respond(response);
+    });
+  }
+
+  /**
+   * Authorizes a request unless that was done already, and charges its body. {@link execute} calls this and
+   * {@link record}; a protocol layer calls them itself only for requests that stream their response.
+   *
+   * @throws KvorumError if the request is rejected.
+   */
+  begin(caller: Caller, request: Tagged): void {
+    if (caller.authorized !== request) this.authorize(caller, request);
+    this.authorizer?.start(caller, request, caller.bodyBytes);
+  }
+
+  /** Audits an authorized request and charges its response, whether or not the client is still connected. */
+  record(caller: Caller, request: Tagged, { status, body }: FormattedResponse): void {
+    this.authorizer?.answered(caller, request, status, body.length);
+  }
+
+  private write(caller: Caller, operation: WriteOperation, done: (outcome: WriteOutcome) => void): void {
+    if (caller.traceparent !== null) operation.trace = caller.traceparent;
+    this.options.store.write(operation, done);
+  }
+
+  private measure(
+    { access }: Pick<Operation<never, Tagged>, 'access'>,
+    result: Measurable,
+    tookMs: number,
+  ): void {
+    const { clock, latency, metrics } = this.options;
+    if (result.type === 'applied') latency.acknowledged(clock.wall(), tookMs - (result.waitedMs ?? 0));
+    else if (result.type === 'notApplied' || result.type === 'unknown')
+      metrics.outcome(access, result as StoreFailure);
+  }
+}

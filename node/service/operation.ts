@@ -1,0 +1,69 @@
+/** The contract between the service and the operations in `operations/`. */
+import type { Need } from '../../core/access/rights.js';
+import type { Limits } from '../../core/limits.js';
+import type { WriteOperation, WriteOutcome } from '../../core/protocol/operation.js';
+import type { Clock, Store, Timers } from '../ports.js';
+
+/** A command, a result, or any other value that is discriminated by its `type`. */
+export interface Tagged {
+  readonly type: string;
+}
+
+/** The client of one request, as described by the protocol layer. It is valid until the response is sent. */
+export interface Caller {
+  /** The client's credentials; null if it sent none. */
+  readonly authorization: string | null;
+  /** Empty if the request has no ID. */
+  readonly requestId: string;
+  readonly address: string;
+  /** The W3C `traceparent` that writes continue; null if there is none. */
+  readonly traceparent: string | null;
+  /** The label under which the request is counted in the metrics. */
+  readonly method: string;
+  /** The size of the request body, which counts against the client's rate limit. */
+  readonly bodyBytes: number;
+  /** True once the client has disconnected. */
+  readonly isGone: boolean;
+  /** The request that was last authorized. Initially null; only the service sets it. */
+  authorized: Tagged | null;
+  /** Registers a callback that ends a waiting request if the client loses its permissions. */
+  whenBarred(end: () => void): void;
+}
+
+/** The dependencies of operations. */
+export interface OperationContext {
+  /** For reads and watches. Writes go through {@link write}. */
+  readonly store: Omit<Store, 'write'>;
+  readonly limits: Limits;
+  readonly clock: Clock;
+  readonly timers: Timers;
+  /** Submits a write to the store as part of the caller's trace. */
+  write(caller: Caller, operation: WriteOperation, done: (outcome: WriteOutcome) => void): void;
+  /** Runs and measures one part of a command that was already validated and authorized, such as a batch. */
+  run<Command, Result extends Tagged>(
+    operation: Operation<Command, Result>,
+    command: Command,
+    caller: Caller,
+    done: (result: Result) => void,
+  ): void;
+}
+
+/** The implementation of one type of command. */
+export interface Operation<Command, Result extends Tagged> {
+  /** Selects the metric that counts the operation's failures. */
+  readonly access: 'read' | 'write';
+  /** Excludes the operation from the latency metrics, because its duration depends on the amount of data. */
+  readonly isLongRunning?: boolean;
+  /** The data format that the cluster must have enabled. Omitted if every supported format suffices. */
+  readonly dataFormat?: number;
+  /**
+   * Throws `KvorumError` if the command is invalid.
+   *
+   * @param where - The position of the command in a request body; null if it is the whole request.
+   */
+  validate?(command: Command, where: string | null): void;
+  /** Returns the permissions for everything that the command changes and that any of its results reveals. */
+  permissions(command: Command): readonly Need[];
+  /** Executes the command and calls `done` once. It may throw `KvorumError` before it has submitted a write. */
+  run(command: Command, caller: Caller, context: OperationContext, done: (result: Result) => void): void;
+}

@@ -1,0 +1,47 @@
+/** Appends a job to a queue. */
+import type { Need } from '../../../core/access/rights.js';
+import { rangeOfPrefix } from '../../../core/protocol/key-range.js';
+import type { TransactionOperation } from '../../../core/protocol/transaction.js';
+import type { Operation } from '../operation.js';
+import { noArguments, runTransaction, unexpectedResult } from '../store-operations.js';
+import type { Applied, TransactionFailure } from '../store-operations.js';
+
+export interface Append {
+  type: 'append';
+  /** The name of the queue. */
+  key: Uint8Array;
+  value: Uint8Array;
+  contentType: string;
+}
+
+export interface AppendCommand extends Append {
+  /** Empty if the request has none. */
+  idempotencyKey: string;
+}
+
+/** `job` is the generated key. */
+export type AppendResult = (Applied & { job: Uint8Array }) | TransactionFailure;
+
+/** Returns the permissions for an append, which can generate any key in the queue. */
+export function permissionsOfAppend({ key }: Append): Need[] {
+  return [{ verb: 'write', keys: rangeOfPrefix(key) }];
+}
+
+/** Returns the transaction operations of an append. */
+export function operationsOfAppend({ key, value, contentType }: Append): TransactionOperation[] {
+  return [{ ...noArguments, type: 'append', key, value, contentType }];
+}
+
+export const append: Operation<AppendCommand, AppendResult> = {
+  access: 'write',
+  permissions: permissionsOfAppend,
+
+  run(command, caller, context, done) {
+    const transaction = { conditions: [], operations: operationsOfAppend(command), reads: [] };
+    runTransaction(transaction, command.idempotencyKey, caller, context, (result) => {
+      if (result.type !== 'applied') return done(result.type === 'unchanged' ? unexpectedResult : result);
+      const [job] = result.rows;
+      done(job === undefined ? unexpectedResult : { ...result, job: job.key });
+    });
+  },
+};

@@ -1,0 +1,22 @@
+/** Deletes one key. */
+import type { Operation } from '../operation.js';
+import { storeOperationOf, writeResultOf } from '../store-operations.js';
+import type { WriteResult } from '../store-operations.js';
+import { permissionsOfWrite } from '../write.js';
+import type { Delete } from '../write.js';
+
+export interface DeleteCommand extends Delete {
+  /** Empty if the request has none. */
+  idempotencyKey: string;
+}
+
+export const deleteKey: Operation<DeleteCommand, WriteResult> = {
+  access: 'write',
+
+  permissions: permissionsOfWrite,
+
+  run(command, caller, context, done) {
+    const operation = storeOperationOf(command, command.idempotencyKey, context.limits);
+    context.write(caller, operation, (outcome) => done(writeResultOf(command, outcome)));
+  },
+};

@@ -1,0 +1,52 @@
+/** Reads the value that a key had in a specific version. */
+import type { Row, Version } from '../../../core/protocol/operation.js';
+import type { Operation, OperationContext } from '../operation.js';
+import { isListed } from '../versions.js';
+import { applyConditions } from './get.js';
+import type { ReadConditions, ReadResult } from './get.js';
+
+export interface GetVersionCommand extends ReadConditions {
+  type: 'getVersion';
+  key: Uint8Array;
+  version: Version;
+}
+
+export type GetVersionResult =
+  | ReadResult
+  /** The version is a deletion, was never a version of this key, or is older than the history. */
+  | { type: 'noValue'; cause: 'deleted' | 'otherKey' | 'compacted' };
+
+export const getVersion: Operation<GetVersionCommand, GetVersionResult> = {
+  access: 'read',
+
+  permissions: ({ key }) => [{ verb: 'read', keys: key }],
+
+  run(command, _caller, context, done) {
+    const { key, version } = command;
+    context.store.history({ key, version, throughSeq: 0, limit: 1, hasValues: true }, (result) => {
+      if (result.type === 'gone') return readIfCurrent(command, context, done);
+      if (result.type !== 'found') return done(result);
+      const [change] = result.changes;
+      if (change !== undefined && !change.isDelete) return done(found(command, change));
+      done({ type: 'noValue', cause: change === undefined ? 'otherKey' : 'deleted' });
+    });
+  },
+};
+
+function found(command: GetVersionCommand, row: Row): ReadResult {
+  return applyConditions(command, { type: 'found', row, valueBytes: row.value.length, staleMs: null });
+}
+
+/** Reads the current value, which can be older than the history. */
+function readIfCurrent(
+  command: GetVersionCommand,
+  { store }: OperationContext,
+  done: (result: GetVersionResult) => void,
+): void {
+  const { key, version } = command;
+  store.read({ key, consistency: 'linearizable', atLeast: null, headOnly: false }, (outcome) => {
+    if (outcome.type === 'notApplied') return done(outcome);
+    const isCurrent = outcome.type === 'found' && isListed({ versions: [version] }, outcome.row.version);
+    done(isCurrent ? found(command, outcome.row) : { type: 'noValue', cause: 'compacted' });
+  });
+}

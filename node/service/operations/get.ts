@@ -1,0 +1,141 @@
+/** Reads one key, optionally with its remaining TTL, or after waiting for a change. */
+import type {
+  Consistency,
+  NotApplied,
+  Row,
+  Version,
+  WriteOutcome,
+} from '../../../core/protocol/operation.js';
+import { KeyWait } from '../key-wait.js';
+import type { Waited } from '../key-wait.js';
+import type { Caller, Operation, OperationContext } from '../operation.js';
+import { noArguments, resultOf, transactionOperation } from '../store-operations.js';
+import { isListed } from '../versions.js';
+import type { VersionList } from '../versions.js';
+import { invalid } from '../write.js';
+
+export interface ReadConditions {
+  /** The read fails unless the key has one of these versions. */
+  ifMatch: VersionList | null;
+  /** The value is not returned if the key has one of these versions. */
+  ifNoneMatch: VersionList | null;
+}
+
+export interface GetCommand extends ReadConditions {
+  type: 'get';
+  key: Uint8Array;
+  consistency: Consistency;
+  /** Allows any replica that has applied this version to respond. */
+  atLeast: Version | null;
+  /** Requests the size of the value instead of the value. */
+  headOnly: boolean;
+  /** Requests the remaining TTL. */
+  withExpiry: boolean;
+  /** How long to wait for the key to exist, or to stop matching `ifNoneMatch`; 0 does not wait. */
+  waitMs: number;
+}
+
+type KeyState = { type: 'found'; row: Row; valueBytes: number } | { type: 'missing' };
+
+/** Properties of every completed read. `staleMs` bounds the age of a read that is not linearizable. */
+interface ReadFacts {
+  staleMs: number | null;
+  expiresInMs?: number;
+}
+
+export type ReadResult =
+  | (ReadFacts & KeyState)
+  | (ReadFacts & { type: 'notModified' | 'preconditionFailed'; current: Version | null })
+  | NotApplied;
+
+export type GetResult = Waited<ReadResult>;
+
+/** Returns the command for an unconditional, linearizable read. */
+export function getCommand(key: Uint8Array): GetCommand {
+  const options = { atLeast: null, headOnly: false, withExpiry: false, waitMs: 0 };
+  return { type: 'get', key, consistency: 'linearizable', ...options, ifMatch: null, ifNoneMatch: null };
+}
+
+export const get: Operation<GetCommand, GetResult> = {
+  access: 'read',
+
+  validate({ consistency, atLeast, withExpiry, waitMs }, where) {
+    if (waitMs > 0 && consistency === 'eventual')
+      throw invalid('malformed-query', where, 'wait cannot be combined with consistency=eventual');
+    if (withExpiry && (waitMs > 0 || atLeast !== null || consistency === 'eventual'))
+      throw invalid('malformed-query', where, 'expires cannot be combined with consistency, atLeast or wait');
+  },
+
+  permissions: ({ key }) => [{ verb: 'read', keys: key }],
+
+  run(command, caller, context, done) {
+    if (command.withExpiry) readWithExpiry(command, caller, context, done);
+    else if (command.waitMs > 0) waitForChange(command, caller, context, done);
+    else read(command, context, done);
+  },
+};
+
+function read(command: GetCommand, { store }: OperationContext, done: (result: ReadResult) => void): void {
+  const { key, consistency, atLeast, headOnly } = command;
+  const operation = { key, consistency, atLeast, headOnly };
+  if (command.ifMatch === null && command.ifNoneMatch === null) store.read(operation, done);
+  else store.read(operation, (outcome) => done(applyConditions(command, outcome)));
+}
+
+/** Returns the result of a read after its conditions are evaluated. */
+export function applyConditions(
+  { ifMatch, ifNoneMatch }: ReadConditions,
+  state: (ReadFacts & KeyState) | NotApplied,
+): ReadResult {
+  if (state.type === 'notApplied') return state;
+  const current = state.type === 'found' ? state.row.version : null;
+  const { staleMs, expiresInMs } = state;
+  if (ifMatch !== null && !isListed(ifMatch, current))
+    return { type: 'preconditionFailed', current, staleMs };
+  if (ifNoneMatch === null || !isListed(ifNoneMatch, current)) return state;
+  return { type: 'notModified', current, staleMs, ...(expiresInMs === undefined ? {} : { expiresInMs }) };
+}
+
+function waitForChange(
+  command: GetCommand,
+  caller: Caller,
+  context: OperationContext,
+  done: (result: GetResult) => void,
+): void {
+  const { key, waitMs, ifNoneMatch } = command;
+  const attempt = (attempted: (result: ReadResult) => void) => read(command, context, attempted);
+  // Without a version to compare with, the caller waits until the key exists.
+  const shouldWait = ({ type }: ReadResult) =>
+    type === 'notModified' || (type === 'missing' && ifNoneMatch === null);
+  new KeyWait({ key, waitMs, attempt, shouldWait, done }, context, caller).start();
+}
+
+/** Reads the key and its expiry time atomically, in a read-only transaction. */
+function readWithExpiry(
+  command: GetCommand,
+  caller: Caller,
+  context: OperationContext,
+  done: (result: ReadResult) => void,
+): void {
+  const { key } = command;
+  const operations = [{ ...noArguments, type: 'left', key } as const];
+  const operation = transactionOperation({ conditions: [], operations, reads: [key] }, '', context.limits);
+  context.write(caller, operation, (outcome) => done(applyConditions(command, stateOf(outcome))));
+}
+
+function stateOf(outcome: WriteOutcome): (ReadFacts & KeyState) | NotApplied {
+  if (outcome.type === 'notApplied') return outcome;
+  const { rows: [row] = [], numbers: [leftMs = -1] = [] } = resultOf(outcome) ?? {};
+  if (row === undefined)
+    return { type: 'notApplied', reason: 'unavailable', detail: 'the primary did not respond' };
+  const { version, contentType, value } = row;
+  if (version === null) return { type: 'missing', staleMs: null };
+  const expiry = leftMs < 0 ? {} : { expiresInMs: leftMs };
+  return {
+    type: 'found',
+    row: { version, contentType, value },
+    valueBytes: value.length,
+    staleMs: null,
+    ...expiry,
+  };
+}

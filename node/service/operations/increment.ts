@@ -1,0 +1,62 @@
+/** Adds to an integer that is stored as text. An absent key counts as 0. */
+import type { Need } from '../../../core/access/rights.js';
+import type { TransactionOperation } from '../../../core/protocol/transaction.js';
+import type { Operation } from '../operation.js';
+import { conditionsOf, noArguments, runTransaction, unexpectedResult } from '../store-operations.js';
+import type { Applied, TransactionFailure } from '../store-operations.js';
+import { checkExpiringKey, checkTransactionalCondition } from '../write.js';
+import type { Condition } from '../write.js';
+
+export interface Increment {
+  type: 'increment';
+  key: Uint8Array;
+  by: number;
+  /** Inclusive bounds for the new value; null for none. */
+  min: number | null;
+  max: number | null;
+  condition: Condition;
+  /** The TTL of a counter that this increment creates; null for none. An existing counter keeps its expiry. */
+  ttlMs: number | null;
+}
+
+export interface IncrementCommand extends Increment {
+  /** Empty if the request has none. */
+  idempotencyKey: string;
+}
+
+export type IncrementResult = (Applied & { value: number | undefined }) | TransactionFailure;
+
+/** Throws `KvorumError` if an increment is invalid. */
+export function checkIncrement({ key, condition, ttlMs }: Increment, where: string | null): void {
+  checkTransactionalCondition(condition, where);
+  if (ttlMs !== null) checkExpiringKey(key, where);
+}
+
+/** Returns the permissions for an increment, whose result reveals the value. */
+export function permissionsOfIncrement({ key }: Increment): Need[] {
+  return [
+    { verb: 'write', keys: key },
+    { verb: 'read', keys: key },
+  ];
+}
+
+/** Returns the transaction operations of an increment. */
+export function operationsOfIncrement({ key, by, min, max, ttlMs }: Increment): TransactionOperation[] {
+  const add: TransactionOperation = { ...noArguments, type: 'increment', key, by, min, max };
+  return ttlMs === null ? [add] : [add, { ...noArguments, type: 'limit', key, by: ttlMs }];
+}
+
+export const increment: Operation<IncrementCommand, IncrementResult> = {
+  access: 'write',
+  validate: checkIncrement,
+  permissions: permissionsOfIncrement,
+
+  run(command, caller, context, done) {
+    const conditions = conditionsOf(command.key, command.condition);
+    const transaction = { conditions, operations: operationsOfIncrement(command), reads: [] };
+    runTransaction(transaction, command.idempotencyKey, caller, context, (result) => {
+      if (result.type === 'applied') done({ ...result, value: result.numbers[0] });
+      else done(result.type === 'unchanged' ? unexpectedResult : result);
+    });
+  },
+};

@@ -1,0 +1,52 @@
+/** Lists or counts the keys in a range. */
+import type { KeyRange } from '../../../core/protocol/key-range.js';
+import type { NotApplied } from '../../../core/protocol/operation.js';
+import type { RangeQuery, RangeResult } from '../../../core/protocol/range-query.js';
+import { timesOf } from '../deadlines.js';
+import type { Times } from '../deadlines.js';
+import type { Operation } from '../operation.js';
+import { invalid } from '../write.js';
+
+/** Limits the values on one page. */
+export const pageBytesMax = 8 * 1024 * 1024;
+
+export interface ListCommand {
+  type: 'list';
+  query: RangeQuery;
+  /** Requests the remaining TTL of each key. */
+  withExpiry: boolean;
+}
+
+export type ListResult = (Extract<RangeResult, { type: 'found' }> & { times?: Times }) | NotApplied;
+
+const noBytes = new Uint8Array(0);
+
+/** Returns the query for a linearizable, ascending listing without a delimiter. */
+export function rangeQuery(range: KeyRange, limit: number, wanted: RangeQuery['wanted']): RangeQuery {
+  const flat = { isReverse: false, delimiter: noBytes, prefix: noBytes };
+  return { ...flat, consistency: 'linearizable', range, limit, wanted, bytesMax: pageBytesMax };
+}
+
+export const list: Operation<ListCommand, ListResult> = {
+  access: 'read',
+
+  validate({ query: { delimiter, wanted, consistency }, withExpiry }, where) {
+    if (withExpiry && (delimiter.length > 0 || wanted === 'count' || consistency === 'eventual'))
+      throw invalid(
+        'malformed-query',
+        where,
+        'expires cannot be combined with count, delimiter or consistency',
+      );
+  },
+
+  permissions: ({ query }) => [{ verb: 'read', keys: query.range }],
+
+  run({ query, withExpiry }, _caller, { store }, done) {
+    store.list(query, (result) => {
+      if (!withExpiry || result.type !== 'found') return done(result);
+      timesOf(store, query, result.rows, (times) =>
+        done(times instanceof Map ? { ...result, times } : times),
+      );
+    });
+  },
+};

@@ -1,0 +1,98 @@
+/** Writes one key. A put with an expiry and the condition that the key is absent acquires a lock. */
+import { holds } from '../../../core/rules.js';
+import { KeyWait } from '../key-wait.js';
+import type { Waited } from '../key-wait.js';
+import type { Caller, Operation, OperationContext } from '../operation.js';
+import { storeOperationOf, writeResultOf } from '../store-operations.js';
+import type { Applied, WriteResult } from '../store-operations.js';
+import { checkPut, invalid, isIfAbsent, permissionsOfWrite } from '../write.js';
+import type { Put } from '../write.js';
+import { renew } from './renew.js';
+
+export interface PutCommand extends Put {
+  /** Empty if the request has none. */
+  idempotencyKey: string;
+  /** How long to wait for a lock that another client holds; null if the put does not wait. */
+  waitMs: number | null;
+}
+
+/** `lockLost`: this is a retry of a successful lock acquisition, and the lock has been lost since. */
+type Attempt = WriteResult | { type: 'lockLost' };
+export type PutResult = Waited<Attempt>;
+
+export const put: Operation<PutCommand, PutResult> = {
+  access: 'write',
+
+  validate(command, where) {
+    checkPut(command, where);
+    if (command.waitMs !== null && (command.expiry === null || !isIfAbsent(command.condition)))
+      throw invalid(
+        'malformed-query',
+        where,
+        'wait acquires a lock, so it requires ttl and If-None-Match: *',
+      );
+  },
+
+  permissions: permissionsOfWrite,
+
+  run(command, caller, context, done) {
+    if (command.expiry === null) {
+      // A plain log entry never has the outcome `unchanged`, so its outcome is already a result.
+      const operation = storeOperationOf(command, command.idempotencyKey, context.limits);
+      context.write(caller, operation, done as Parameters<OperationContext['write']>[2]);
+    } else if (command.waitMs === null || command.waitMs === 0) putWithExpiry(command, caller, context, done);
+    else waitForLock(command, command.waitMs, caller, context, done);
+  },
+};
+
+function waitForLock(
+  command: PutCommand,
+  waitMs: number,
+  caller: Caller,
+  context: OperationContext,
+  done: (result: PutResult) => void,
+): void {
+  const attempt = (attempted: (result: Attempt) => void) =>
+    putWithExpiry(command, caller, context, attempted);
+  // Waiting for the key would not bring back a missing owner.
+  const shouldWait = (result: Attempt) => result.type === 'preconditionFailed' && result.cause === undefined;
+  new KeyWait({ key: command.key, waitMs, attempt, shouldWait, done }, context, caller).start();
+}
+
+function putWithExpiry(
+  command: PutCommand,
+  caller: Caller,
+  context: OperationContext,
+  done: (result: Attempt) => void,
+): void {
+  const { condition, expiry, idempotencyKey } = command;
+  const operation = storeOperationOf(command, idempotencyKey, context.limits, context.clock.wall());
+  context.write(caller, operation, (outcome) => {
+    const result = writeResultOf(command, outcome);
+    if (result.type !== 'applied' || !result.replayed || expiry?.type !== 'ttl') return done(result);
+    if (!isIfAbsent(condition) && holds('retry-returns-first-result')) return done(result);
+    confirmLock(command, expiry.ttlMs, result, caller, context, done);
+  });
+}
+
+/**
+ * Renews the lock that an earlier attempt acquired. The client counts the TTL from its latest attempt, so the
+ * first result alone could make it rely on a lock that expires sooner, or that another client already holds.
+ */
+function confirmLock(
+  { key }: PutCommand,
+  ttlMs: number,
+  first: Applied,
+  caller: Caller,
+  context: OperationContext,
+  done: (result: Attempt) => void,
+): void {
+  const command = { type: 'renew', key, version: first.version, ttlMs, idempotencyKey: '' } as const;
+  renew.run(command, caller, context, (renewal) => {
+    if (renewal.type === 'applied') return done(first);
+    if (renewal.type === 'unknown') return done(renewal);
+    if (renewal.type === 'preconditionFailed') return done({ type: 'lockLost' });
+    // The put was applied, so the failure of the renewal must not be reported as "nothing applied".
+    done({ type: 'unknown', reason: `the lock was acquired, but could not be confirmed: ${renewal.detail}` });
+  });
+}

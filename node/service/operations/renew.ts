@@ -1,0 +1,59 @@
+/** Extends the TTL of a key or the claim of a job. It changes neither the value nor the version. */
+import type { Version, WriteOutcome } from '../../../core/protocol/operation.js';
+import type { Operation } from '../operation.js';
+import { keyTransaction, noArguments, resultOf } from '../store-operations.js';
+import type { Applied, PreconditionFailed, StoreFailure } from '../store-operations.js';
+import { isListed } from '../versions.js';
+import { checkExpiringKey } from '../write.js';
+import type { Condition } from '../write.js';
+
+export interface RenewCommand {
+  type: 'renew';
+  key: Uint8Array;
+  /** The version that the key must have; null for any. */
+  version: Version | null;
+  /** The minimum remaining time after the renewal. A longer TTL is not shortened. */
+  ttlMs: number;
+  /** Empty if the request has none. */
+  idempotencyKey: string;
+}
+
+/** The version of an applied renewal is that of the key, not that of the log entry. */
+export type RenewResult = Applied | PreconditionFailed | StoreFailure;
+
+export const renew: Operation<RenewCommand, RenewResult> = {
+  access: 'write',
+
+  validate: ({ key }, where) => checkExpiringKey(key, where),
+
+  permissions: ({ key }) => [
+    { verb: 'write', keys: key },
+    { verb: 'read', keys: key },
+  ],
+
+  run(command, caller, context, done) {
+    const { key, ttlMs, idempotencyKey } = command;
+    const expire = { ...noArguments, type: 'expire', key, by: ttlMs } as const;
+    const operation = keyTransaction(key, conditionOf(command), [expire], idempotencyKey, context.limits);
+    context.write(caller, operation, (outcome) => done(renewResultOf(command, outcome)));
+  },
+};
+
+function conditionOf({ version }: RenewCommand): Condition {
+  return { type: 'ifMatch', versions: version === null ? null : [version] };
+}
+
+function renewResultOf(command: RenewCommand, outcome: WriteOutcome): RenewResult {
+  if (outcome.type === 'notApplied' || outcome.type === 'unknown') return outcome;
+  const { rows = [], numbers = [] } = resultOf(outcome) ?? {};
+  const current = rows[0]?.version ?? null;
+  if (outcome.type !== 'applied') {
+    const failure = { type: 'preconditionFailed', current } as const;
+    return isListed(conditionOf(command), current) ? { ...failure, cause: 'nothingToRenew' } : failure;
+  }
+  // A 0.2.0 primary reports no remaining TTL, and does not store the result for a value above 64 KiB.
+  const [claimMs = -1, ttlMs = command.ttlMs] = numbers;
+  const version = current ?? command.version;
+  if (version === null) return { type: 'unknown', reason: 'the result of the first attempt was not stored' };
+  return { ...outcome, version, ...(claimMs < 0 ? { expiresInMs: ttlMs } : { heldForMs: claimMs }) };
+}

@@ -1,0 +1,150 @@
+/** Applies writes to keys of one `{tag}` atomically, if all conditions are met. */
+import { Buffer } from 'node:buffer';
+import type { Need } from '../../../core/access/rights.js';
+import { KvorumError } from '../../../core/errors.js';
+import { keyText } from '../../../core/protocol/entry.js';
+import { transactionFormat, transactionItemsMax } from '../../../core/protocol/transaction.js';
+import type {
+  Transaction,
+  TransactionOperation,
+  TransactionRow,
+} from '../../../core/protocol/transaction.js';
+import { tagOf } from '../../../core/ring/hash.js';
+import type { Operation } from '../operation.js';
+import { malformedBody } from '../row-form.js';
+import { conditionsOf, noArguments, operationsOfPut, runTransaction } from '../store-operations.js';
+import type { Applied, Evaluated, TransactionFailure } from '../store-operations.js';
+import { checkPut, permissionsOfWrite } from '../write.js';
+import type { Write } from '../write.js';
+import { operationsOfAppend, permissionsOfAppend } from './append.js';
+import type { Append } from './append.js';
+import { checkIncrement, operationsOfIncrement, permissionsOfIncrement } from './increment.js';
+import type { Increment } from './increment.js';
+
+export type TransactionWrite = Write | Increment | Append;
+
+export interface TransactionCommand {
+  type: 'transaction';
+  /** Conditions in addition to those of the writes. */
+  conditions: Transaction['conditions'];
+  writes: readonly TransactionWrite[];
+  /** Keys to return as they were before the writes. */
+  reads: Uint8Array[];
+  /** Empty if the request has none. */
+  idempotencyKey: string;
+}
+
+interface Output {
+  /** The new values of the increments, in order. */
+  numbers: number[];
+  /** The keys of the appended jobs, in order. */
+  appended: Uint8Array[];
+  rows: TransactionRow[];
+  /** True for a retry whose first result was too large to store: `rows`, and possibly `appended`, are empty. */
+  isTruncated: boolean;
+}
+
+/** `unchanged`: the conditions were met, but there was nothing to write. */
+export type TransactionResult = ((Applied | { type: 'unchanged' }) & Output) | TransactionFailure;
+
+export const transaction: Operation<TransactionCommand, TransactionResult> = {
+  access: 'write',
+  dataFormat: transactionFormat,
+
+  validate(command) {
+    for (const [index, write] of command.writes.entries()) {
+      if (write.type === 'put') checkPut(write, `do ${index}`);
+      else if (write.type === 'increment') checkIncrement(write, `do ${index}`);
+    }
+    checkKeys(command);
+    checkCounts(command);
+  },
+
+  permissions({ conditions, writes, reads }) {
+    const read = (key: Uint8Array): Need => ({ verb: 'read', keys: key });
+    return [...conditions.map(({ key }) => read(key)), ...writes.flatMap(permissionsOf), ...reads.map(read)];
+  },
+
+  run(command, caller, context, done) {
+    const request = translate(command, context.clock.wall());
+    runTransaction(request, command.idempotencyKey, caller, context, (result) => {
+      done(result.type === 'applied' || result.type === 'unchanged' ? outputOf(request, result) : result);
+    });
+  },
+};
+
+function permissionsOf(write: TransactionWrite): Need[] {
+  if (write.type === 'append') return permissionsOfAppend(write);
+  return write.type === 'increment' ? permissionsOfIncrement(write) : permissionsOfWrite(write);
+}
+
+function operationsOf(write: TransactionWrite, wallMs: number): TransactionOperation[] {
+  if (write.type === 'put') return operationsOfPut(write, wallMs);
+  if (write.type === 'delete') return [{ ...noArguments, type: 'delete', key: write.key }];
+  return write.type === 'append' ? operationsOfAppend(write) : operationsOfIncrement(write);
+}
+
+function translate({ conditions, writes, reads }: TransactionCommand, wallMs: number): Transaction {
+  const own = writes.flatMap((write) =>
+    write.type === 'append' ? [] : conditionsOf(write.key, write.condition),
+  );
+  const all = writes.flatMap((write) => operationsOf(write, wallMs));
+  // Dependents are attached last, so that the transaction can write their owner at any position.
+  const operations = [
+    ...all.filter(({ type }) => type !== 'tie'),
+    ...all.filter(({ type }) => type === 'tie'),
+  ];
+  return { conditions: [...conditions, ...own], operations, reads };
+}
+
+/** Rejects keys that share a partition only by chance, because they would not with more partitions. */
+function checkKeys({ conditions, writes, reads }: TransactionCommand): void {
+  const keys = [...conditions, ...writes].map(({ key }) => key).concat(reads);
+  const [first] = keys;
+  if (first === undefined) throw malformedBody('the body', 'it names no key');
+  const tag = tagOf(first);
+  if (new Set(keys.map(keyText)).size > 1 && (tag === null || !keys.every((key) => tagOf(key) === tag)))
+    throw new KvorumError(
+      'different-tags',
+      'Nothing was applied: all keys need the same {tag}, such as {order-7}:state and {order-7}:cart.',
+    );
+  if (new Set(writes.map(({ key }) => keyText(key))).size < writes.length)
+    throw malformedBody('do', 'it names a key twice');
+}
+
+/** Checks that the translated transaction and its result can be encoded. */
+function checkCounts(command: TransactionCommand): void {
+  const { conditions, operations, reads } = translate(command, 0);
+  const counts = [
+    [conditions.length, 'conditions, including those in do'],
+    [operations.length, 'operations, where a write with ttl or with counts twice'],
+    [operations.filter(({ type }) => type === 'append').length + reads.length, 'appends and reads'],
+  ] as const;
+  for (const [count, items] of counts)
+    if (count > transactionItemsMax)
+      throw malformedBody('the body', `it has ${count} ${items}, the limit is ${transactionItemsMax}`);
+}
+
+function outputOf({ operations, reads }: Transaction, result: Evaluated): TransactionResult {
+  const queues = operations.filter(({ type }) => type === 'append').map(({ key }) => key);
+  const isRequested = ({ key }: TransactionRow, index: number) => {
+    const requested = queues[index] ?? reads[index - queues.length];
+    const returned = index < queues.length ? key.subarray(0, requested?.length) : key;
+    return requested !== undefined && Buffer.compare(returned, requested) === 0;
+  };
+  // An unscoped idempotency record has a checksum that can be forged, so it may hold another client's rows.
+  if (!result.rows.every(isRequested))
+    return {
+      type: 'notApplied',
+      reason: 'idempotencyConflict',
+      detail: 'the idempotency key was used before',
+    };
+  const numbered = operations.filter(({ type }) => type === 'increment' || type === 'keep');
+  return {
+    ...result,
+    numbers: result.numbers.filter((_, index) => numbered[index]?.type === 'increment'),
+    appended: result.rows.slice(0, queues.length).map(({ key }) => key),
+    rows: result.rows.slice(queues.length),
+    isTruncated: result.rows.length < queues.length + reads.length,
+  };
+}
