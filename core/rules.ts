@@ -113,8 +113,6 @@ export const ruleTexts = {
   'fence-store-ids': 'a fence counts only answers with the store ids in the record',
   'loss-needs-code':
     'a partition begins anew with fewer disks than a quorum only by the code that stands for just this loss',
-  'misread-ring-is-refused':
-    'a ring document that an earlier release would misread is in a format that it refuses',
   'stale-fence-refused': 'a worker refuses a fence based on an older ring than it stores',
   'no-impossible-epoch':
     'an epoch far above all that is known, and above what clocks count to, is neither promised nor taken over',

@@ -7,14 +7,15 @@
  */
 import { existsSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
-import { safeReplicationFactor } from '../core/ring/replication-factor.js';
 import { keyFileOf } from './cluster-key.js';
 import { homeOfFolder } from './home.js';
 import { folderRefusal, prepareFolder } from '../platform/data-folder.js';
 import { ProcessLock } from '../platform/process-lock.js';
 import { randomId } from '../platform/random.js';
 import { StartRefusal } from '../platform/start-refusal.js';
-import { ringOf } from '../core/ring/ring-json.js';
+import { obsoleteFormatMessage } from '../core/ring/data-format.js';
+import { safeReplicationFactor } from '../core/ring/replication-factor.js';
+import { ObsoleteRingError, ringOf } from '../core/ring/ring-json.js';
 import type { RingRecord } from '../core/ring/ring-record.js';
 import { agreeOn } from './cluster-note.js';
 import type { ClusterNote, WantedCluster } from './cluster-note.js';
@@ -45,6 +46,7 @@ export class DataFolder {
 
   /** Throws StartRefusal. */
   static open(folder: string, wanted: Wanted, defaults: FolderDefaults): DataFolder {
+    rejectObsoleteFolder(folder);
     prepareFolder(folder, ownFiles);
     prepareFolder(path.join(folder, 'logs'), /\.log(\.old)?$/);
     const lock = lockFolder(folder);
@@ -158,6 +160,33 @@ function lockFolder(folder: string): ProcessLock {
   throw new StartRefusal(
     `${folder} is in use by another launcher${holder}: stop that one, or choose another folder with --data-dir`,
   );
+}
+
+/**
+ * Rejects a directory that predates the oldest supported data format, before anything is written to it. Missing
+ * and corrupt files are reported later.
+ *
+ * @throws StartRefusal with the upgrade path
+ */
+function rejectObsoleteFolder(folder: string): void {
+  const note = readJson(noteFile(folder));
+  const isComplete = note?.formatVersion === 1 && Number.isSafeInteger(note.replicationFactor);
+  if (isComplete && note.replicationFactorChosen === undefined)
+    throw new StartRefusal(obsoleteFormatMessage(noteFile(folder)));
+  try {
+    ringOf(readJson(ringFile(folder))?.ring);
+  } catch (error) {
+    if (error instanceof ObsoleteRingError) throw new StartRefusal(obsoleteFormatMessage(ringFile(folder)));
+  }
+}
+
+/** Returns the parsed content of a file, or null if it is missing or invalid. */
+function readJson(file: string): Record<string, unknown> | null {
+  try {
+    return JSON.parse(readFileSync(file, 'utf8')) as Record<string, unknown> | null;
+  } catch {
+    return null;
+  }
 }
 
 function readNote(folder: string): ClusterNote | null {

@@ -4,7 +4,7 @@
  * Selection never guesses between clusters or forked timelines, and never settles for an older point if the
  * target shows that a newer one was written.
  */
-import { newestFormat } from '../ring/ring-record.js';
+import { backupFormatProblem } from '../ring/data-format.js';
 import type { Manifest } from './manifest.js';
 import { instantAt, lastBefore, restorableRanges } from './restorable.js';
 import type { Instant, LogStretch, RestorableRange } from './restorable.js';
@@ -187,12 +187,9 @@ function onlyPartial([newest]: readonly StoredBackup[]): Refusal {
 }
 
 function supported(instant: Instant): Instant | Refusal {
-  const { id, release, dataFormat } = instant.backup.manifest;
-  if (dataFormat <= newestFormat) return instant;
-  return {
-    kind: 'request',
-    refused: `Backup ${id} has a newer data format. Restore it with release ${release}.`,
-  };
+  const { manifest } = instant.backup;
+  const refused = backupFormatProblem(`Backup ${manifest.id}`, manifest);
+  return refused === null ? instant : { kind: 'request', refused };
 }
 
 /**

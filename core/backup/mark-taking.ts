@@ -1,7 +1,7 @@
 /**
  * Takes a mark: asks all primaries to hold new writes and to tell their positions, lets them go as soon as
  * all have answered, and waits for each to vouch for what it told. At the moment between the last answer and
- * the first release nobody numbered a write, so the positions are of that instant.
+ * the first resumption nobody numbered a write, so the positions are of that instant.
  *
  *   waiting ─▶ holding ──all have answered──▶ vouching ──all have vouched──▶ a mark
  *      ▲          └─────── too late, refused, somebody is away ──┘
@@ -93,8 +93,8 @@ export class MarkTaking {
     const unserved = record.partitions.findIndex(({ epoch }) => epoch === 0);
     if (unserved >= 0) return this.fail(`partition ${unserved} has no primary`, now);
     const primaries = [...new Set(record.partitions.map(({ primary }) => primary.id))];
-    const unable = primaries.find((id) => !isAble(this.around.runIdOf(id), 'backup'));
-    if (unable !== undefined) return this.fail(`${unable} is away, or runs an earlier release`, now);
+    const silent = primaries.find((id) => this.around.runIdOf(id) === '');
+    if (silent !== undefined) return this.fail(`${silent} has not sent a heartbeat`, now);
     this.requestId += 1;
     const { requestId } = this;
     const { partitionCount } = record;

@@ -4,7 +4,6 @@
  */
 import { isPresent } from '../control/workers/worker-directory.js';
 import type { WorkerDirectory, WorkerFacts } from '../control/workers/worker-directory.js';
-import { isAble } from '../protocol/run-id.js';
 import { sameIdentity } from '../ring/ring-record.js';
 import type { Identity, PartitionRecord, RingRecord, WorkerId } from '../ring/ring-record.js';
 
@@ -34,7 +33,7 @@ export function candidatesFor(
 
 /** It takes orders that have to do with backups. */
 export function canTakePart({ connected, leaving, runId }: WorkerFacts): boolean {
-  return connected && !leaving && isAble(runId, 'backup');
+  return connected && !leaving && runId !== '';
 }
 
 function canArchive(facts: WorkerFacts | undefined, voter: Identity, partition: number): boolean {

@@ -4,7 +4,6 @@
  */
 import type { Limits } from '../limits.js';
 import type { AccessCopy } from '../protocol/access-copy.js';
-import { isAble } from '../protocol/run-id.js';
 import type { WorkerRequests } from './worker-requests.js';
 import type { WorkerDirectory, WorkerFacts } from './workers/worker-directory.js';
 
@@ -39,7 +38,7 @@ export class AccessPublisher {
     { version }: AccessCopy,
     now: number,
   ) {
-    if (liveness === 'dead' || !isAble(runId, 'acl')) return false;
+    if (liveness === 'dead' || runId === '') return false;
     if (accessSentAt === -Infinity) return true;
     return (access?.version ?? 0) < version && now - accessSentAt >= 2 * this.limits.heartbeatMs;
   }

@@ -5,8 +5,8 @@
 import { ringRecordCodec } from './control-message.js';
 import { getUint16 } from './big-endian.js';
 import { decode, encode, WireError } from './wire.js';
-import { newestFormat, plainFormat } from '../ring/ring-record.js';
-import type { DataFormat, Member, RingRecord, WorkerId } from '../ring/ring-record.js';
+import { newestFormat, obsoleteFormatMessage, oldestFormat } from '../ring/data-format.js';
+import type { Member, RingRecord, WorkerId } from '../ring/ring-record.js';
 
 export function encodeRing(record: RingRecord): Uint8Array {
   const ids = Object.keys(record.members).sort();
@@ -21,19 +21,16 @@ export function encodeRing(record: RingRecord): Uint8Array {
 export function decodeRing(payload: Uint8Array): RingRecord {
   const decoded = decode(ringRecordCodec, payload);
   const { formatVersion } = decoded;
-  if (!isKnownFormat(formatVersion)) throw new WireError(`ring format ${formatVersion} is not known`);
+  if (formatVersion < oldestFormat) throw new WireError(obsoleteFormatMessage('the ring'));
+  if (formatVersion > newestFormat()) throw new WireError(`ring format ${formatVersion} is not known`);
   if (decoded.partitions.length !== decoded.partitionCount)
     throw new WireError('the ring lacks some of its partitions');
   const members: Record<WorkerId, Member> = {};
   for (const { id, ...member } of decoded.members) members[id] = member;
-  return { ...decoded, formatVersion, members };
-}
-
-function isKnownFormat(version: number): version is DataFormat {
-  return version >= plainFormat && version <= newestFormat;
+  return { ...decoded, members };
 }
 
 /** What the encoded ring allows to be written: its first field. */
 export function formatOfPayload(payload: Uint8Array): number {
-  return payload.length < 2 ? plainFormat : getUint16(payload, 0);
+  return payload.length < 2 ? oldestFormat : getUint16(payload, 0);
 }

@@ -2,7 +2,7 @@
  * The id of one run of a process, as it tells everyone: a random text, and behind it what others have to know
  * of the process before they listen to it. Programs that know nothing of this take the whole for any text.
  *
- *   3f9c…e1.@home-of-the-ring-store.orders
+ *   3f9c…e1.@home-of-the-ring-store.cfg.rpo
  *
  * *Home* is the place of the ring store that the process belongs to. It is handed to a process by whoever
  * starts it, never read from a disk, so a copy of a cluster that is started elsewhere does not bring it
@@ -12,29 +12,25 @@ import { assert } from '../assert.js';
 import { holds } from '../rules.js';
 
 /**
- * `orders`: a worker tells the controller of its store's runs, and deletes or gives up what it holds only
- * when it is ordered to; a controller gives such orders. `format2`: it reads data of that format. `ask`: it
- * takes questions of other workers that are no plain reads and writes. `backup`: a worker takes part in
- * backups, and in what is restored from one. `acl`: it takes the document of who may do what, or sends it.
- * `cfg`: a controller accepts reports of rejected configuration.
- * `rpo`: a worker accepts the `prune`, `checkedMark` and `longHold` requests.
- * `idem`: a worker reads scoped idempotency records (`idempotency.ts`).
- * `tx`: a worker evaluates the transaction features added after 0.2.0, such as version-only reads.
+ * A capability that some supported releases lack.
+ *
+ * - `cfg`: a controller accepts reports of rejected configuration.
+ * - `rpo`: a worker accepts the `prune`, `checkedMark` and `longHold` requests.
+ * - `idem`: a worker reads scoped idempotency records (`idempotency.ts`).
+ * - `tx`: a worker evaluates the transaction features added after 0.2.0, such as version-only reads.
+ * - `formatN`: a worker reads data format N (`data-format.ts`).
  */
-export type Ability = 'orders' | 'format2' | 'ask' | 'backup' | 'acl' | 'cfg' | 'rpo' | 'idem' | 'tx';
+export type Ability = 'cfg' | 'rpo' | 'idem' | 'tx' | `format${number}`;
 
-/** Of this release. */
-export const ownAbilities: readonly Ability[] = [
-  'orders',
-  'format2',
-  'ask',
-  'backup',
-  'acl',
-  'cfg',
-  'rpo',
-  'idem',
-  'tx',
-];
+/**
+ * Capabilities that every supported release has. This release never checks them, but release 0.2.0 does: it
+ * would withhold store commands, peer requests, backups, the access policy and partitions from a process that
+ * omits them. Advertise them for as long as a rolling upgrade from 0.2.0 is supported.
+ */
+const baselineAbilities = ['orders', 'format2', 'ask', 'backup', 'acl'];
+
+/** The capabilities of this release, in addition to the baseline. */
+export const ownAbilities: readonly Ability[] = ['cfg', 'rpo', 'idem', 'tx'];
 
 const separator = '.';
 const homeMark = '@';
@@ -55,7 +51,7 @@ export function isHome(text: string): boolean {
 export function formatRunId(random: string, home: string, abilities: readonly Ability[]): string {
   assert(isHome(home), 'a home is a short text of letters, digits, _ and -');
   const parts = home === '' ? [] : [`${homeMark}${home}`];
-  const suffix = ['', ...parts, ...abilities].join(separator);
+  const suffix = ['', ...parts, ...baselineAbilities, ...abilities].join(separator);
   const runId = random.slice(0, Math.max(randomLengthMin, runIdLengthMax - suffix.length)) + suffix;
   assert(runId.length <= runIdLengthMax, 'a run id fits its field');
   return runId;
@@ -73,7 +69,7 @@ export function isAble(runId: string, ability: Ability): boolean {
 
 /**
  * Whether two processes belong to one ring store, as far as they tell: one that names no home was started by
- * hand or by an earlier release.
+ * hand.
  */
 export function isSameHome(own: string, other: string): boolean {
   if (!holds('home-on-every-stream')) return true;

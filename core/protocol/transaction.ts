@@ -11,7 +11,7 @@ import { entryBytes, key, optionalVersion, shortText } from './message-fields.js
 import { boolean, decode, encode, list, optional, struct, time, WireError, word } from './wire.js';
 import type { Decoded } from './wire.js';
 
-/** Of the store's data: earlier releases cannot read what a transaction writes. */
+/** The data format that transactions require. */
 export const transactionFormat = 2;
 /** Of each kind: a request of a thousand operations is a large one. */
 export const transactionItemsMax = 1_000;

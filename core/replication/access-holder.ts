@@ -9,7 +9,6 @@
  * has told what it holds.
  */
 import type { AccessCopy } from '../protocol/access-copy.js';
-import { isAble } from '../protocol/run-id.js';
 import type { WorkerId } from '../ring/ring-record.js';
 import { holds } from '../rules.js';
 import type { Context, PeerState } from './state/context.js';
@@ -59,8 +58,7 @@ export class AccessHolder {
     this.isCompared = true;
     this.context.emit({ type: 'adoptAccess', copy });
     for (const peer of this.context.peers.values()) this.tellPeer(peer);
-    for (const [controller, { takesAccess }] of this.context.controllers)
-      if (takesAccess) this.tellController(controller);
+    for (const controller of this.context.controllers.keys()) this.tellController(controller);
   }
 
   /** What lay on the disk is as new as what others have. */
@@ -78,12 +76,9 @@ export class AccessHolder {
   }
 
   /** One that has no document says nothing, and is told by who has one. */
-  tellPeer({ run, isMember }: PeerState): void {
+  tellPeer({ run }: PeerState): void {
     if (this.held === null) return;
-    if (isAble(run.runId, 'acl'))
       this.context.send(run.id, { type: 'accessVersion', version: this.held.version });
-    // It knows of no documents, so it has no newer one.
-    else if (isMember) this.compared();
   }
 
   /** A peer says what it holds; 0 if nothing. */

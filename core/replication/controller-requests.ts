@@ -36,7 +36,6 @@ export class ControllerRequests {
         return this.handover.resumeWrites(request);
       case 'ring':
         this.ringChange.offer(request.payload, 'controller');
-        context.standing.ringSentBy(controller);
         return this.heartbeat.sendSoon();
       case 'probe':
         return context.report(controller, { type: 'probed', nonce: request.nonce, storeId, bootCount });

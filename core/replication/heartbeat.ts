@@ -122,7 +122,6 @@ export class Heartbeat {
 
   private tellOfStore(controller: string, state: ControllerState): void {
     const { context } = this;
-    if (!state.takesStores) return;
     const report = context.standing.report();
     const beside = report.putAside.map(({ number, bytes }) => `${number}:${bytes}`).join();
     const { position, home, hasDiskPressure, votes, doubt } = report;

@@ -1,13 +1,11 @@
 /** What begins and ends with a stream to another worker: who it is, and how far its replicas are. */
 import type { PeerRun } from '../protocol/log-command.js';
-import { isAble } from '../protocol/run-id.js';
 import { leapMax } from '../ring/epoch-values.js';
 import type { WorkerId } from '../ring/ring-record.js';
 import { holds } from '../rules.js';
 import type { AccessHolder } from './access-holder.js';
 import type { CatchUp } from './backup/catch-up.js';
 import type { Heartbeat } from './heartbeat.js';
-import type { PeerDispatch } from './peer-dispatch.js';
 import { StreamShare } from './primary/stream-share.js';
 import type { CopySender } from './primary/copy-sender.js';
 import type { Context } from './state/context.js';
@@ -16,7 +14,6 @@ import { isMember } from './strangers.js';
 export class PeerConnections {
   constructor(
     private readonly context: Context,
-    private readonly peerDispatch: PeerDispatch,
     private readonly catchUp: CatchUp,
     private readonly copies: CopySender,
     private readonly heartbeat: Heartbeat,
@@ -27,11 +24,9 @@ export class PeerConnections {
     const { context } = this;
     this.disconnected(run.id);
     const seen = context.peerMemory.of(run.id, run.storeId);
-    const isImpossible = hasImpossibleCount(run, seen);
-    const distrusted = isOlderRun(run, seen) || isImpossible;
+    const distrusted = hasImpossibleCount(run, seen);
     const isRemembered = distrusted || seen?.runId === run.runId;
-    const isNew = isAble(run.runId, 'orders');
-    const told = { isCompared: false, hasCompared: !isNew, toldPosition: isNew ? -1 : Infinity };
+    const told = { isCompared: false, hasCompared: false, toldPosition: -1 };
     const standing = { distrusted, isMember: isMember(context.ring, run.id) };
     const clock = context.peerClocks.of(run);
     const share = new StreamShare(() => context.queuedTo(run.id));
@@ -43,12 +38,10 @@ export class PeerConnections {
       const { storeId, bootCount, runId } = seen;
       context.send(run.id, { type: 'remembered', storeId, bootCount, runId });
     }
-    if (isImpossible) {
+    if (distrusted) {
       const { id: peer, bootCount } = run;
       return context.logSeldom('impossible boot count: not listened to', { peer, bootCount });
     }
-    if (distrusted) return context.logEvent('peer came back with an older disk', { peer: run.id });
-    if (!isNew) this.peerDispatch.rememberRunOf(run.id);
     this.access.tellPeer(peer);
     context.diskPressure.connected(run.id);
     context.send(run.id, { type: 'ringVersion', version: context.ring?.version ?? 0 });
@@ -80,10 +73,4 @@ export class PeerConnections {
 /** Remembered, it would make every true run of the store an older one. */
 function hasImpossibleCount({ bootCount }: PeerRun, seen: PeerRun | undefined): boolean {
   return bootCount > (seen?.bootCount ?? 0) + leapMax && holds('no-impossible-epoch');
-}
-
-/** An earlier release does not tell by itself that its disk is an older image: its boot count has to. */
-function isOlderRun(run: PeerRun, seen: PeerRun | undefined): boolean {
-  if (seen === undefined || isAble(run.runId, 'orders') || !holds('boot-count-remembered')) return false;
-  return run.bootCount < seen.bootCount || (run.bootCount === seen.bootCount && run.runId !== seen.runId);
 }

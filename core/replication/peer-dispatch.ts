@@ -129,7 +129,7 @@ export class PeerDispatch {
   }
 
   /** To be called with the first vote of a run: what casts it is no older image of its disk. */
-  rememberRunOf(from: WorkerId): void {
+  private rememberRunOf(from: WorkerId): void {
     const peer = this.context.peers.get(from);
     if (peer === undefined || peer.isRemembered) return;
     peer.isRemembered = true;

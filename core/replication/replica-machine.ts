@@ -249,18 +249,14 @@ export class ReplicaMachine {
   /** `runId`: of the controller's process. */
   controllerConnected(at: Instant, controller: string, runId: string): Effect[] {
     return this.step(at, () => {
-      const takesStores = isAble(runId, 'orders');
-      const takesAccess = isAble(runId, 'acl');
       this.context.controllers.set(controller, {
         reported: new Map(),
         full: true,
-        takesStores,
         toldOfStore: '',
-        takesAccess,
         takesConfiguration: isAble(runId, 'cfg'),
         reportedConfiguration: null,
       });
-      if (takesAccess) this.parts.access.tellController(controller);
+      this.parts.access.tellController(controller);
       this.parts.heartbeat.sendSoon();
       this.parts.heartbeat.tick();
     });

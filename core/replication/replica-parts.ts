@@ -87,7 +87,6 @@ export class ReplicaParts {
     this.peerDispatch = new PeerDispatch(context, this);
     this.peerConnections = new PeerConnections(
       context,
-      this.peerDispatch,
       this.catchUp,
       this.copies,
       this.heartbeat,

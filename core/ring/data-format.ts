@@ -1,5 +1,69 @@
-/** Checks on the data format, which determines what workers may write to their logs and files. */
+/**
+ * Data formats. The format in the ring determines what workers may write to their logs and files. Formats are
+ * numbered consecutively, and a number is never reused.
+ */
+import { assert } from '../assert.js';
 import { KvorumError } from '../errors.js';
+
+/** The oldest data format that this release reads. */
+export const oldestFormat = 2;
+
+/** The release that introduced each supported format, starting with {@link oldestFormat}. */
+const releases = ['0.2.0'];
+
+/** Returns the latest data format that this release reads and writes. */
+export function newestFormat(): number {
+  return oldestFormat + releases.length - 1;
+}
+
+/** Returns the earliest release that reads a supported format. */
+export function releaseOfFormat(format: number): string {
+  const release = releases[format - oldestFormat];
+  assert(release !== undefined, 'the data format is supported', { format });
+  return release;
+}
+
+/**
+ * Adds a format above the latest one. For tests of upgrades only.
+ *
+ * @returns A function that removes the format again.
+ */
+export function addTestFormat(release: string): () => void {
+  releases.push(release);
+  return () => void releases.pop();
+}
+
+/**
+ * Returns the error message for data that predates {@link oldestFormat}, including the upgrade path.
+ *
+ * @param subject - The rejected file or document.
+ */
+export function obsoleteFormatMessage(subject: string): string {
+  return (
+    `${subject} predates data format ${oldestFormat}, the oldest that this release supports; nothing was changed. ` +
+    `Run release ${releaseOfFormat(oldestFormat)} until the data format is ${oldestFormat} ` +
+    "(formatVersion in a worker's /v1/ring; it is raised after --rollback-window), then upgrade"
+  );
+}
+
+/**
+ * Returns why a backup or a restore point cannot be restored by this release, or null if it can.
+ *
+ * @param subject - The name to use in the message.
+ */
+export function backupFormatProblem(
+  subject: string,
+  { dataFormat, release }: { dataFormat: number; release: string },
+): string | null {
+  if (dataFormat > newestFormat())
+    return `${subject} has a newer data format. Restore it with release ${release}.`;
+  if (dataFormat >= oldestFormat) return null;
+  return (
+    `${subject} has data format ${dataFormat}, which this release does not support; nothing was changed. ` +
+    `Restore it with release ${releaseOfFormat(oldestFormat)}, ` +
+    `run that release until the data format is ${oldestFormat}, then upgrade.`
+  );
+}
 
 /**
  * Rejects a request that would write data in a format that the ring has not enabled yet.

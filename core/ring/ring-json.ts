@@ -3,7 +3,6 @@
  * text may come from a corrupt file or an editor; what does not pass is an error, never an absent record.
  */
 import type {
-  DataFormat,
   Identity,
   Member,
   PartitionRecord,
@@ -12,34 +11,25 @@ import type {
   WorkerId,
 } from './ring-record.js';
 import { epochsMax } from './epoch-values.js';
-import { isLossAccepted } from './ring-record.js';
-import { holds } from '../rules.js';
+import { newestFormat, obsoleteFormatMessage, oldestFormat } from './data-format.js';
 
 /** Says where in the document, and what was expected there. */
 export class RingJsonError extends Error {
   override readonly name = 'RingJsonError';
 }
 
-/**
- * Formats of the document; their fields are the same. Release 0.1.0 reads the first alone. The second is what
- * it would misread. In the third, workers may write data of format 2.
- */
-const documentFormats = { plain: 1, misread: 2, data2: 3 } as const;
+/** The document predates the oldest supported data format. It is intact and must not be replaced. */
+export class ObsoleteRingError extends RingJsonError {}
+
+/** The `formatVersion` of a stored document exceeds its data format by this amount. */
+const documentFormatOffset = 1;
 const membersMax = 1_024;
 const partitionsMax = 65_536;
 const replicasMax = 15;
 
-/** The record as it is to be written. */
-export function ringDocument(
-  record: RingRecord,
-): Omit<RingRecord, 'formatVersion'> & { formatVersion: number } {
-  return { ...record, formatVersion: documentFormat(record) };
-}
-
-function documentFormat({ formatVersion, partitions }: RingRecord): number {
-  if (formatVersion === 2) return documentFormats.data2;
-  const isMisread = partitions.some(isLossAccepted) && holds('misread-ring-is-refused');
-  return isMisread ? documentFormats.misread : documentFormats.plain;
+/** Returns the record in its stored form. */
+export function ringDocument(record: RingRecord): RingRecord {
+  return { ...record, formatVersion: record.formatVersion + documentFormatOffset };
 }
 
 /** One partition per line, so that a person can read it and a diff shows what changed. */
@@ -63,7 +53,7 @@ export function parseRing(text: string): RingRecord {
 
 /** Checks a value that came out of JSON. Throws RingJsonError. */
 export function ringOf(document: unknown): RingRecord {
-  refuseNewerFormat(document);
+  const formatVersion = dataFormatOf(document);
   const fields = fieldsOf(document, 'ring', [
     'formatVersion',
     'clusterId',
@@ -75,7 +65,7 @@ export function ringOf(document: unknown): RingRecord {
     'partitions',
   ]);
   const record: RingRecord = {
-    formatVersion: dataFormat(fields.formatVersion),
+    formatVersion,
     clusterId: identifier(fields.clusterId, 'clusterId'),
     version: whole(fields.version, 'version', 2 * epochsMax),
     epochCounter: whole(fields.epochCounter, 'epochCounter', 2 * epochsMax),
@@ -94,17 +84,15 @@ export function ringOf(document: unknown): RingRecord {
   return record;
 }
 
-/** Before its fields: what a newer format has more of is no corruption. */
-function refuseNewerFormat(document: unknown): void {
-  const version = (document as { formatVersion?: unknown } | null)?.formatVersion;
-  if (typeof version === 'number' && version > documentFormats.data2)
-    throw new RingJsonError(`a newer release wrote it, in format ${version}: start that release again`);
-}
-
-function dataFormat(version: unknown): DataFormat {
-  const isKnown = Object.values<unknown>(documentFormats).includes(version);
-  require(isKnown, 'formatVersion is not 1, 2 or 3');
-  return version === documentFormats.data2 ? 2 : 1;
+/** Returns the data format. It is checked first, because other formats may have different fields. */
+function dataFormatOf(document: unknown): number {
+  require(typeof document === 'object' && document !== null && !Array.isArray(document), 'ring is not an object');
+  const version = (document as { formatVersion?: unknown }).formatVersion;
+  require(typeof version === 'number' && Number.isSafeInteger(version) && version > 0, 'formatVersion is not a positive integer');
+  const format = version - documentFormatOffset;
+  if (format < oldestFormat) throw new ObsoleteRingError(obsoleteFormatMessage('the ring document'));
+  require(format <= newestFormat(), `a newer release wrote it, in format ${version}: start that release again`);
+  return format;
 }
 
 function require(fine: boolean, problem: string): asserts fine {

@@ -1,6 +1,6 @@
 /**
- * What stands beside the ring record and travels with it. Earlier releases neither read nor keep it, so
- * nothing may depend on its being there: what is missing is learnt from the workers again.
+ * Metadata that is stored with the ring record. It is discarded if it is corrupt, so nothing may depend on its
+ * presence: the controller recovers missing metadata from the workers.
  */
 import type { StoreId, WorkerId } from './ring-record.js';
 

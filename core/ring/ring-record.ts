@@ -6,6 +6,7 @@
  * identities that count (store id, boot count) stand in each partition's own record, filled from the reports
  * of its own sync.
  */
+import { releaseOfFormat } from './data-format.js';
 
 export type WorkerId = string;
 /** Random, written when a worker's database is created, in both of its files; hexadecimal. */
@@ -42,19 +43,9 @@ export interface Member {
   state: MemberState;
 }
 
-/**
- * What workers may write, in their files and in the entries of their logs. Each format is read by the release
- * that brought it and by all after it.
- *
- * 1: release 0.1.0. 2: release 0.2.0, remembered replies in blocks.
- */
-export type DataFormat = 1 | 2;
-export const plainFormat = 1;
-export const newestFormat = 2;
-
 export interface RingRecord {
-  /** Only rises, and only while every worker that the record names can read what is written then. */
-  formatVersion: DataFormat;
+  /** The data format (`data-format.ts`). It only increases, and only when every member supports it. */
+  formatVersion: number;
   clusterId: string;
   /** Grows by one with every change of the document. */
   version: number;
@@ -73,15 +64,9 @@ export function isLossAccepted({ epoch, primary }: PartitionRecord): boolean {
   return epoch === 0 && primary.storeId !== '';
 }
 
-/** The first release that reads format 2, knows of accepted losses, and has the cluster key. */
-export const secondRelease = '0.2.0';
-
-/**
- * The earliest release that one can go back to. Release 0.1.0 takes a partition whose loss was accepted for a
- * new one, and begins it empty on other disks.
- */
-export function rollbackTo({ formatVersion, partitions }: RingRecord): string {
-  return formatVersion > plainFormat || partitions.some(isLossAccepted) ? secondRelease : '0.1.0';
+/** Returns the earliest release to which the cluster can be rolled back. */
+export function rollbackTo({ formatVersion }: RingRecord): string {
+  return releaseOfFormat(formatVersion);
 }
 
 /** Votes that commit an entry: floor(n/2)+1 of n voters, the primary among them. */

@@ -5,7 +5,7 @@ import { BadManifest } from '../../core/backup/manifest.js';
 import type { Manifest } from '../../core/backup/manifest.js';
 import { logFolder, parseLogMarkName } from '../../core/backup/names.js';
 import type { LogStretch, NamedMark } from '../../core/backup/restorable.js';
-import { newestFormat } from '../../core/ring/ring-record.js';
+import { backupFormatProblem } from '../../core/ring/data-format.js';
 import { DamagedBackup } from './fetched-files.js';
 import { inAdvance } from './in-advance.js';
 import { readWhole, TargetFailure } from './target.js';
@@ -135,8 +135,8 @@ export async function marksAfter(
   read: (mark: Pick<NamedMark, 'name'>) => Promise<LogMark>,
 ): Promise<ReadMark[]> {
   const last = await read(to);
-  if (last.dataFormat > newestFormat)
-    throw new DamagedBackup(`${to.name} has a newer data format. Restore it with release ${last.release}.`);
+  const problem = backupFormatProblem(to.name, last);
+  if (problem !== null) throw new DamagedBackup(problem);
   if (!reachesMark(backup, last))
     throw new DamagedBackup(`The log does not lead from backup ${backup.id} to ${to.name}.`);
   const own = named.slice(0, named.findIndex(({ name }) => name === to.name) + 1);

@@ -9,15 +9,12 @@
  */
 import Database from 'better-sqlite3';
 import { StorageFailure, storageFailure } from '../storage/storage-error.js';
-import { hasBlocks, parseBlock } from '../storage/table/reply-blocks.js';
+import { parseBlock } from '../storage/table/reply-blocks.js';
 import type { Reply } from '../storage/table/reply-blocks.js';
-import { replyChecksum } from '../storage/table/table-row.js';
 import { FileBeingFilled } from './backup-tables.js';
 import type { SealedFile } from './backup-tables.js';
 import { gently } from './gentle-pace.js';
 import { isSound, JoinedRows, sliceBytes } from './joined-rows.js';
-
-type ReplyColumns = [string, number, number, 'put' | 'delete', number, number, number, number];
 
 /** A row of this replica does not match its checksum: another replica has to be read. */
 export class DamagedPartition extends Error {
@@ -41,8 +38,6 @@ const lengthsSql = `SELECT length(key) + length(value) FROM main.rows
 const copySql = `INSERT INTO rows (${columns}) SELECT ${columns} FROM main.rows
   WHERE slot = ? AND key > ? ORDER BY key LIMIT ?`;
 const lastKeySql = 'SELECT key FROM rows WHERE id = ?';
-const repliesSql = `SELECT idempotency_key, epoch, seq, kind, created, digest, log_time, checksum
-  FROM main.replies WHERE slot = ? AND idempotency_key <> '' ORDER BY seq`;
 /** One at a time: they have the answers of transactions in them. */
 const nextBlockSql = `SELECT last_seq, replies, checksum FROM main.reply_blocks
   WHERE slot = ? AND last_seq > ? ORDER BY last_seq LIMIT 1`;
@@ -142,15 +137,6 @@ function sliceCopier(
 
 function copyReplies(partition: number, slot: number, table: Database.Database): void {
   const insert = replyInsert(table);
-  const rows = table.prepare<[number], ReplyColumns>(repliesSql).raw();
-  for (const columns of rows.all(slot)) {
-    const [idempotencyKey, epoch, seq, kind, created, digest, logTime, checksum] = columns;
-    const reply = { idempotencyKey, epoch, seq, kind, created: created === 1, digest, logTime };
-    if (replyChecksum(partition, reply) !== checksum)
-      throw new DamagedPartition(`a remembered reply of partition ${partition} is damaged`);
-    insert(reply);
-  }
-  if (!hasBlocks(table)) return;
   const next = table
     .prepare<[number, number], [lastSeq: number, text: string, sum: number]>(nextBlockSql)
     .raw();

@@ -81,7 +81,7 @@ const lockedRestMs = 500;
  * @throws StoreLocked if another process has the folder
  * @throws StoreLostData if the files hold less than they should: call `putStoreAside`, then open again with a
  * new id
- * @throws ForeignStore if the files are of another cluster, another worker or a newer release
+ * @throws ForeignStore if the files are of another cluster, another worker or an unsupported release
  * @throws StorageFailure if they cannot be read or made durable: the worker stays down
  */
 export async function openStore(folder: string, options: OpenStoreOptions): Promise<Store> {

@@ -11,18 +11,21 @@
  */
 import type Database from 'better-sqlite3';
 import { assert } from '../../core/assert.js';
-import { plainFormat } from '../../core/ring/ring-record.js';
+import { obsoleteFormatMessage, oldestFormat } from '../../core/ring/data-format.js';
 import { holds } from '../../core/rules.js';
 import { ForeignStore, isFull } from './storage-error.js';
 
 export interface Migration {
-  /** From 1, without gaps. */
+  /** Consecutive. The first migration creates the oldest supported schema; lower numbers are never reused. */
   number: number;
   /** Opening a file does not run it: data of this format needs it. Such migrations come last. */
   dataFormat?: number;
   sql: string;
-  /** Goes on where SQL ends, in the same transaction. */
-  convert?: (database: Database.Database) => void;
+  /**
+   * First migration only: runs instead of `sql` on a file with the preceding number. Release 0.2.0 creates files
+   * with that number and raises it lazily, so they also occur in clusters that use data format 2.
+   */
+  upgradeSql?: string;
 }
 
 export interface View {
@@ -50,6 +53,8 @@ export function migrate(
   }
   if (found > 0 && owner !== applicationId)
     throw new ForeignStore(`${database.name} is not a file of this kind`);
+  if (found > 0 && found < (migrations[0]?.number ?? 0) - 1)
+    throw new ForeignStore(obsoleteFormatMessage(database.name));
   const atOpen = migrations.findLast(({ dataFormat }) => dataFormat === undefined)?.number ?? 0;
   if (found >= atOpen) return;
   database.transaction(() => {
@@ -67,7 +72,7 @@ export function prepareFor(
   database: Database.Database,
   migrations: readonly Migration[],
 ): void {
-  if (dataFormat <= plainFormat || !holds('guard-before-new-entry')) return;
+  if (dataFormat <= oldestFormat || !holds('guard-before-new-entry')) return;
   const needed = migrations.find((migration) => migration.dataFormat === dataFormat);
   assert(needed !== undefined, 'a new format of data has its migration', { dataFormat });
   runThrough(needed.number, database, migrations);
@@ -76,10 +81,9 @@ export function prepareFor(
 function runThrough(last: number, database: Database.Database, migrations: readonly Migration[]): void {
   const found = database.pragma('user_version', { simple: true }) as number;
   if (found >= last) return;
-  for (const { number, sql, convert } of migrations) {
+  for (const { number, sql, upgradeSql = sql } of migrations) {
     if (number <= found || number > last) continue;
-    database.exec(sql);
-    convert?.(database);
+    database.exec(found === 0 ? sql : upgradeSql);
   }
   database.pragma(`user_version = ${last}`);
 }

@@ -32,7 +32,7 @@ export class StoreLocked extends Error {
   override readonly name = 'StoreLocked';
 }
 
-/** The files belong to something else: another cluster, or a newer release. Nobody may touch them. */
+/** The files belong to something else: another cluster or an unsupported release. They must not be modified. */
 export class ForeignStore extends Error {
   override readonly name = 'ForeignStore';
 }

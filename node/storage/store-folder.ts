@@ -9,6 +9,7 @@ import Database from 'better-sqlite3';
 import type { Limits } from '../../core/limits.js';
 import { LogFile } from './log/log-file.js';
 import type { StorePaths } from './log/log-messages.js';
+import { rejectObsoleteLogFile } from './log/obsolete-log.js';
 import { begunPutAside, putAside, syncFolder } from './put-aside.js';
 import type { AsideWord } from './put-aside.js';
 import {
@@ -37,11 +38,14 @@ export class StoreFolder {
 
   /**
    * Takes the folder, making it if need be. The lock is SQLite's own, held by an open transaction on a file
-   * without content: the operating system drops it with the process, however that ends. @throws StoreLocked
+   * without content: the operating system drops it with the process, however that ends.
+   *
+   * @throws StoreLocked, or ForeignStore if the store predates the oldest supported data format
    */
   constructor(private readonly folder: string) {
     mkdirSync(folder, { recursive: true });
     this.paths = { log: path.join(folder, 'log.db'), table: path.join(folder, 'table.db') };
+    rejectObsoleteLogFile(this.paths.log);
     this.lock = new Database(path.join(folder, 'lock.db'), { timeout: lockWaitMs });
     try {
       this.lock.exec('BEGIN EXCLUSIVE');

@@ -6,6 +6,7 @@
 import { existsSync } from 'node:fs';
 import Database from 'better-sqlite3';
 import { LogFile, checkpointAll } from './log/log-file.js';
+import { rejectObsoleteLogFile } from './log/obsolete-log.js';
 import {
   askedNumber,
   asideFile,
@@ -117,6 +118,7 @@ function prove(folder: string, number: number, present: string): void {
   const table = asideFile(folder, 'table.db', number);
   const owner = existsSync(present) ? ownerOf(present) : null;
   try {
+    rejectObsoleteLogFile(log);
     const { clusterId } = owner ?? ownerOf(log);
     new LogFile(log, { clusterId, worker: owner?.worker, newStoreId: '' }).close();
     for (const file of [log, table]) makeWhole(file);
@@ -144,14 +146,13 @@ function makeWhole(file: string): void {
   }
 }
 
-/** Earlier releases did not write the worker down. */
+/** Returns the cluster of a log, and its worker if one has started on it. */
 function ownerOf(file: string): { clusterId: string; worker?: string } {
   const database = new Database(file, { fileMustExist: true });
   try {
     const clusterId = database.prepare<[], string>('SELECT cluster_id FROM store').pluck().get() ?? '';
-    const isNamed = database.prepare("SELECT 1 FROM sqlite_schema WHERE name = 'owner'").get() !== undefined;
     const sql = "SELECT worker FROM owner WHERE worker <> ''";
-    const worker = isNamed ? database.prepare<[], string>(sql).pluck().get() : undefined;
+    const worker = database.prepare<[], string>(sql).pluck().get();
     return worker === undefined ? { clusterId } : { clusterId, worker };
   } finally {
     database.close();

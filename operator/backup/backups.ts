@@ -145,7 +145,7 @@ export class Backups {
     const able = view()
       .workers.all()
       .filter(
-        ({ connected, liveness, runId }) => connected && liveness === 'alive' && isAble(runId, 'backup'),
+        ({ connected, liveness, runId }) => connected && liveness === 'alive' && runId !== '',
       );
     const pruner = able.find(({ runId }) => isAble(runId, 'rpo'));
     const worker = (pruner ?? able[0])?.id;

@@ -8,7 +8,6 @@ import type { KeyCounts, KeyRestoreOrder, KeyRestoreReport } from '../../core/ba
 import type { TargetSpec } from '../../core/backup/target-spec.js';
 import { formatWanted } from '../../core/backup/wanted-restore.js';
 import type { ControllerView } from '../../core/control/status/controller-view.js';
-import { isAble } from '../../core/protocol/run-id.js';
 import type { WorkerId } from '../../core/ring/ring-record.js';
 import { randomId } from '../../platform/random.js';
 import type { Clock } from '../ports.js';
@@ -138,7 +137,7 @@ export class KeyRestores {
       .view()
       .workers.all()
       .filter(
-        ({ connected, liveness, runId }) => connected && liveness === 'alive' && isAble(runId, 'backup'),
+        ({ connected, liveness, runId }) => connected && liveness === 'alive' && runId !== '',
       );
     // Another one than the last, if there is any.
     const worker = able.find(({ id }) => id !== current.last) ?? able[0];

@@ -12,7 +12,8 @@ import { encodeEntry, entryContent, hasSeveralChanges } from '../../core/protoco
 import type { Entry } from '../../core/protocol/entry.js';
 import type { Version } from '../../core/protocol/operation.js';
 import type { RingRecord } from '../../core/ring/ring-record.js';
-import { isNamedIn, newestFormat } from '../../core/ring/ring-record.js';
+import { newestFormat } from '../../core/ring/data-format.js';
+import { isNamedIn } from '../../core/ring/ring-record.js';
 import type { Restorer } from '../../node/ports.js';
 import { checksum } from '../../node/storage/checksum.js';
 import type { HistoryCall } from './checkers/history.js';
@@ -197,7 +198,7 @@ export class BackupRestoration extends Restoration {
       const entries = Array.from({ length: atSeq }, (_, index) =>
         entryInEpoch(present(this.committed.get(partition)?.get(index + 1)), epoch),
       );
-      source.apply([{ partition, entries }], newestFormat);
+      source.apply([{ partition, entries }], newestFormat());
       const { handle } = source.openCopy(partition);
       const { rows, last } = source.readCopy(handle, Infinity);
       source.closeCopy(handle);

@@ -18,7 +18,6 @@ const shownElsewhere: Partial<Record<RuleName, string>> = {
   'home-on-every-stream': 'unit/protocol/run-id',
   'addresses-of-this-home': 'integration/launcher/folders',
   'guard-before-new-entry': 'storage/new-formats',
-  'misread-ring-is-refused': 'unit/ring/ring-json',
   'gate-needs-every-worker': 'unit/control/format-gate',
   'partitions-go-to-able-workers': 'unit/control/format-gate',
   // Within what is promised, no position that was told is written again.
@@ -36,7 +35,7 @@ const shownElsewhere: Partial<Record<RuleName, string>> = {
   // These show in one of thousands of seeds.
   'divergence-two-sided': 'unit/replication/divergence',
   'commit-known-by-choice': 'unit/control/choice',
-  // It counts for stores of an earlier release alone.
+  // Redundant with the comparison of run lists, which detects a stale disk first.
   'boot-count-remembered': 'unit/control/choice',
   // Within what is promised, others always hold what these keep.
   'store-names-worker': 'storage/store-owner',

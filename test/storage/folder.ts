@@ -1,5 +1,5 @@
 /** A folder of its own for each test, and the store in it. */
-import { plainFormat } from '../../core/ring/ring-record.js';
+import { oldestFormat } from '../../core/ring/data-format.js';
 import { cpSync, existsSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
@@ -62,7 +62,7 @@ export function read(store: Store, partition: number, fromSeq: number, bytesMax 
 }
 
 export function apply(store: Store, partition: number, entries: Entry[]): Promise<'applied' | 'full'> {
-  return new Promise((resolve) => store.table.apply([{ partition, entries }], plainFormat, resolve));
+  return new Promise((resolve) => store.table.apply([{ partition, entries }], oldestFormat, resolve));
 }
 
 export function checkpoint(store: Store): Promise<{ partition: number; seq: number }[]> {

@@ -200,8 +200,8 @@ describe('LogFile', () => {
       ...started,
       { type: 'lease', leaseMs: 800 },
       { type: 'lease', leaseMs: 300 },
-      { type: 'ring', version: 4, bytes: bytesOf('\0\x01four') },
-      { type: 'ring', version: 3, bytes: bytesOf('\0\x01three') },
+      { type: 'ring', version: 4, bytes: bytesOf('\0\x02four') },
+      { type: 'ring', version: 3, bytes: bytesOf('\0\x02three') },
       { type: 'peerRun', run },
       { type: 'note', commits: [{ partition: 1, seq: 2, acks: [ack] }] },
       { type: 'note', commits: [{ partition: 1, seq: 1, acks: [] }] },
@@ -209,7 +209,7 @@ describe('LogFile', () => {
     log.startRun();
     const recovered = open(database).recovered(() => 2);
     expect(recovered).toMatchObject({ storeId: 'a1', bootCount: 1, leaseMs: 800, peerRuns: [run] });
-    expect(Buffer.from(recovered.ring ?? []).toString()).toBe('\0\x01four');
+    expect(Buffer.from(recovered.ring ?? []).toString()).toBe('\0\x02four');
     expect(recovered.replicas).toMatchObject([
       {
         promisedEpoch: 5,

@@ -1,11 +1,10 @@
-import { createHash } from 'node:crypto';
-import { readdirSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from '@jest/globals';
 import type Database from 'better-sqlite3';
 import { defaultLimits } from '../../core/limits.js';
 import { setUint32 } from '../../core/protocol/big-endian.js';
 import type { Entry } from '../../core/protocol/entry.js';
+import { newestFormat } from '../../core/ring/data-format.js';
 import { breakRule, mendRules } from '../../core/rules.js';
 import { checksum } from '../../node/storage/checksum.js';
 import { LogFile } from '../../node/storage/log/log-file.js';
@@ -13,21 +12,25 @@ import { logMigrations } from '../../node/storage/log/log-schema.js';
 import type { Migration } from '../../node/storage/schema-migration.js';
 import { TableFile } from '../../node/storage/table/table-file.js';
 import { tableMigrations } from '../../node/storage/table/table-schema.js';
-import { firstReleaseOn } from '../support/first-release.js';
+import { directoryDigests } from '../support/directory-digests.js';
 import { append, entry, promise, sync } from './entries.js';
 import { newFolder, open, removeFolder } from './folder.js';
 
 const identity = { clusterId: 'c', newStoreId: 'a1', limits: defaultLimits };
 
-/** What a later release would know: entries of format 3, each with a table of its own in both files. */
+const nextFormat = newestFormat() + 1;
+const latest = (migrations: readonly Migration[]) => migrations.at(-1)?.number ?? 0;
+const [logSchema, tableSchema] = [latest(logMigrations), latest(tableMigrations)];
+
+/** Adds the migration of a data format that exists only in this test. */
 function later(migrations: readonly Migration[]): Migration[] {
   const sql = 'CREATE TABLE made_up (id INTEGER PRIMARY KEY)';
-  return [...migrations, { number: migrations.length + 1, dataFormat: 3, sql }];
+  return [...migrations, { number: latest(migrations) + 1, dataFormat: nextFormat, sql }];
 }
 
-function ofFormat3(seq: number): Entry {
+function ofNextFormat(seq: number): Entry {
   const { epoch, bytes } = entry(5, seq);
-  bytes[0] = 3;
+  bytes[0] = nextFormat;
   const end = bytes.length - 4;
   setUint32(bytes, end, checksum(bytes.subarray(0, end)));
   return { epoch, seq, bytes };
@@ -70,50 +73,40 @@ describe('an entry of a new format', () => {
 
   it('is what closes the way back, no plain one and no newer release', () => {
     const plain = { log: schemaOf(log), table: schemaOf(table) };
-    expect(plain).toEqual({ log: { number: 3, hasTable: false }, table: { number: 1, hasTable: false } });
-    expect(firstReleaseOn(folder)).toBe('goes on');
-    expect(log.commit([append(1, 5, [ofFormat3(2)])])).toEqual([{ status: 'done' }]);
-    expect(schemaOf(log)).toEqual({ number: 5, hasTable: true });
+    expect(plain).toEqual({ log: { number: logSchema, hasTable: false }, table: { number: tableSchema, hasTable: false } });
+    expect(log.commit([append(1, 5, [ofNextFormat(2)])])).toEqual([{ status: 'done' }]);
+    expect(schemaOf(log)).toEqual({ number: logSchema + 1, hasTable: true });
     expect(schemaOf(table)).toEqual(plain.table);
-    table.apply([{ partition: 1, entries: [ofFormat3(2)] }]);
-    expect(schemaOf(table)).toEqual({ number: 3, hasTable: true });
+    table.apply([{ partition: 1, entries: [ofNextFormat(2)] }]);
+    expect(schemaOf(table)).toEqual({ number: tableSchema + 1, hasTable: true });
     closeBoth();
-    expect(firstReleaseOn(folder)).toBe('refuses');
+    expect(() => new TableFile(path.join(folder, 'table.db'), identity)).toThrow('newer release');
   });
 
   it('leaves a file that the release before refuses and does not touch', async () => {
-    log.commit([append(1, 5, [ofFormat3(2)])]);
+    log.commit([append(1, 5, [ofNextFormat(2)])]);
     closeBoth();
-    const content = () =>
-      readdirSync(folder)
-        .filter((name) => name !== 'lock.db')
-        .map((name) => [
-          name,
-          createHash('md5')
-            .update(readFileSync(path.join(folder, name)))
-            .digest('hex'),
-        ]);
+    const content = () => ({ ...directoryDigests(folder), 'lock.db': '' });
     const before = content();
     await expect(open(folder)).rejects.toMatchObject({ name: 'ForeignStore' });
     expect(content()).toEqual(before);
   });
 
-  it('that finds no room leaves the way back open', () => {
+  it('that finds no room leaves the way back open', async () => {
     closeBoth();
     openLater(1);
-    expect(log.commit([append(1, 5, [ofFormat3(2)])])).toEqual([{ status: 'full' }]);
-    expect(table.apply([{ partition: 1, entries: [ofFormat3(2)] }])).toBe('full');
-    expect([schemaOf(log).number, schemaOf(table).number]).toEqual([3, 1]);
+    expect(log.commit([append(1, 5, [ofNextFormat(2)])])).toEqual([{ status: 'full' }]);
+    expect(table.apply([{ partition: 1, entries: [ofNextFormat(2)] }])).toBe('full');
+    expect([schemaOf(log).number, schemaOf(table).number]).toEqual([logSchema, tableSchema]);
     closeBoth();
-    expect(firstReleaseOn(folder)).toBe('goes on');
+    await (await open(folder)).close();
   });
 
   it('would otherwise be taken for damage by the release before, which forgets the replica', async () => {
     breakRule('guard-before-new-entry');
     log.startRun();
-    log.commit([append(1, 5, [ofFormat3(2)])]);
+    log.commit([append(1, 5, [ofNextFormat(2)])]);
     closeBoth();
-    expect(() => firstReleaseOn(folder)).toThrow('for damage');
     const store = await open(folder);
     expect(store.recovered.replicas).toMatchObject([{ partition: 1, lastSeq: 0, lostLog: true }]);
     await store.close();

@@ -4,7 +4,6 @@ import { crc32 } from 'node:zlib';
 import type { Entry } from '../../core/protocol/entry.js';
 import { packChanges, resultBytesMax } from '../../core/protocol/entry-changes.js';
 import { messageBytesMax } from '../../core/protocol/message-fields.js';
-import { newestFormat, plainFormat } from '../../core/ring/ring-record.js';
 import { recordIdOf } from '../../node/idempotency-lookup.js';
 import { TableFile } from '../../node/storage/table/table-file.js';
 import { TableScrub } from '../../node/storage/table/table-scrub.js';
@@ -17,8 +16,8 @@ function open(): TableFile {
   return new TableFile(new Database(':memory:'), { newStoreId: 'a1', limits });
 }
 
-function write(table: TableFile, entries: Entry[], format: number = newestFormat): void {
-  expect(table.apply([{ partition: 1, entries }], format)).toBe('applied');
+function write(table: TableFile, entries: Entry[]): void {
+  expect(table.apply([{ partition: 1, entries }])).toBe('applied');
 }
 
 function keyed(seq: number, idempotencyKey: string, logTime = 5_000): Entry {
@@ -80,10 +79,9 @@ describe('remembered replies in blocks', () => {
     expect(entries.map(({ seq }) => seqOf(table, `id-${seq}`))).toEqual(entries.map(({ seq }) => seq));
   });
 
-  it('go on where rows of the earlier format end, and the newest reply to a key counts', () => {
+  it('return the latest reply to a key', () => {
     const table = open();
-    write(table, [keyed(1, 'a'), keyed(2, 'b')], plainFormat);
-    expect(seqOf(table, 'a')).toBe(1);
+    write(table, [keyed(1, 'a'), keyed(2, 'b')]);
     write(table, [keyed(3, 'b', 5_090)]);
     write(table, [keyed(4, 'c', 5_090), keyed(5, 'c', 5_090)]);
     expect(['a', 'b', 'c'].map((key) => seqOf(table, key))).toEqual([1, 3, 5]);
@@ -91,18 +89,15 @@ describe('remembered replies in blocks', () => {
     expect(['a', 'b', 'c'].map((key) => seqOf(table, key))).toEqual([null, 3, 5]);
   });
 
-  it.each([plainFormat, newestFormat])(
-    'are found by scope, whatever the fingerprint (format %d)',
-    (format) => {
-      const table = open();
-      const idOf = (key: string, value: string) =>
-        recordIdOf({ ...put(key), value: Buffer.from(value), idempotencyKey: 'i' });
-      write(table, [keyed(1, idOf('a', '1')), keyed(2, idOf('b', '1')), keyed(3, 'i')], format);
-      expect(table.getReply(1, idOf('a', '2'))?.idempotencyKey).toBe(idOf('a', '1'));
-      const ids = [idOf('a', '1'), idOf('b', '2'), idOf('c', '1'), 'i'];
-      expect(ids.map((id) => seqOf(table, id))).toEqual([1, 2, null, 3]);
-    },
-  );
+  it('are found by scope, whatever the fingerprint', () => {
+    const table = open();
+    const idOf = (key: string, value: string) =>
+      recordIdOf({ ...put(key), value: Buffer.from(value), idempotencyKey: 'i' });
+    write(table, [keyed(1, idOf('a', '1')), keyed(2, idOf('b', '1')), keyed(3, 'i')]);
+    expect(table.getReply(1, idOf('a', '2'))?.idempotencyKey).toBe(idOf('a', '1'));
+    const ids = [idOf('a', '1'), idOf('b', '2'), idOf('c', '1'), 'i'];
+    expect(ids.map((id) => seqOf(table, id))).toEqual([1, 2, null, 3]);
+  });
 
   it('are forgotten by age and number, but no young one', () => {
     const table = open();
@@ -138,20 +133,16 @@ describe('remembered replies in blocks', () => {
     expect([seqOf(table, one), seqOf(table, other)]).toEqual([3, null]);
   });
 
-  it.each([
-    [plainFormat, newestFormat],
-    [newestFormat, plainFormat],
-    [newestFormat, newestFormat],
-  ])('travel in copies from a file of format %d to one of format %d', (from, to) => {
+  it('are included in a copy of the partition', () => {
     const [source, target] = [open(), open()];
-    write(source, [keyed(1, 'a'), keyed(2, 'b')], from);
-    write(source, [keyed(3, 'c')], from);
-    write(target, [keyed(1, 'old')], to);
+    write(source, [keyed(1, 'a'), keyed(2, 'b')]);
+    write(source, [keyed(3, 'c')]);
+    write(target, [keyed(1, 'old')]);
     copy(source, target);
     expect(['a', 'b', 'c', 'old'].map((key) => seqOf(target, key))).toEqual([1, 2, 3, null]);
     expect(target.replica(1)?.replyCount).toBe(3);
     while (target.reclaim(100));
-    write(target, [keyed(4, 'd')], to);
+    write(target, [keyed(4, 'd')]);
     expect(seqOf(target, 'd')).toBe(4);
   });
 
@@ -168,7 +159,7 @@ describe('remembered replies in blocks', () => {
 
   it('are plain to read for people', () => {
     const table = open();
-    write(table, [keyed(1, 'a')], plainFormat);
+    write(table, [keyed(1, 'a')]);
     write(table, [keyed(2, 'b')]);
     const rows = table.database.prepare('SELECT * FROM remembered_replies').all();
     const logTime = '1970-01-01 00:00:05';
@@ -181,9 +172,10 @@ describe('remembered replies in blocks', () => {
   it('stay out of a file that found no room for them', () => {
     const table = open();
     table.database.pragma('max_page_count = 1');
-    expect(table.apply([{ partition: 1, entries: [keyed(1, 'a')] }], newestFormat)).toBe('full');
+    const large = entry(5, 1, { idempotencyKey: 'b', value: 'x'.repeat(20_000) });
+    expect(table.apply([{ partition: 1, entries: [large] }])).toBe('full');
     table.database.pragma('max_page_count = 10000');
-    write(table, [keyed(1, 'a')], plainFormat);
-    expect([table.database.pragma('user_version', { simple: true }), seqOf(table, 'a')]).toEqual([1, 1]);
+    write(table, [keyed(1, 'a')]);
+    expect([blocksIn(table), seqOf(table, 'a'), seqOf(table, 'b')]).toEqual([1, 1, null]);
   });
 });

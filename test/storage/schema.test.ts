@@ -1,7 +1,7 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { describe, expect, it } from '@jest/globals';
 import Database from 'better-sqlite3';
-import { newestFormat } from '../../core/ring/ring-record.js';
+import { newestFormat } from '../../core/ring/data-format.js';
 import { LogFile } from '../../node/storage/log/log-file.js';
 import { currentEntriesView, logMigrations } from '../../node/storage/log/log-schema.js';
 import { applicationIds, migrate, prepareFor, refreshView } from '../../node/storage/schema-migration.js';
@@ -22,19 +22,22 @@ describe.each([
   ['log', applicationIds.log, logMigrations, [currentEntriesView]],
   ['table', applicationIds.table, tableMigrations, []],
 ] as const)('the schema of the %s', (name, applicationId, migrations, views) => {
+  const first = migrations[0]?.number ?? 0;
+  const last = first + migrations.length - 1;
+
   it('is the one on record', () => {
     const database = new Database(':memory:');
     migrate(database, applicationId, migrations);
-    prepareFor(newestFormat, database, migrations);
+    prepareFor(newestFormat(), database, migrations);
     for (const view of views) refreshView(database, view);
     const golden = new URL(`../../../test/storage/golden/${name}-schema.sql`, import.meta.url);
     if (rewrite) writeFileSync(golden, schemaOf(database));
     expect(schemaOf(database)).toBe(readFileSync(golden, 'utf8'));
-    expect(database.pragma('user_version', { simple: true })).toBe(migrations.length);
+    expect(database.pragma('user_version', { simple: true })).toBe(last);
   });
 
-  it('has migrations numbered from 1, each run once', () => {
-    expect(migrations.map(({ number }) => number)).toEqual(migrations.map((_, index) => index + 1));
+  it('has migrations numbered consecutively, each run once', () => {
+    expect(migrations.map(({ number }) => number)).toEqual(migrations.map((_, index) => first + index));
     const database = new Database(':memory:');
     migrate(database, applicationId, migrations);
     const before = schemaOf(database);
@@ -45,7 +48,7 @@ describe.each([
   it('goes on from the number that a file has', () => {
     const database = new Database(':memory:');
     migrate(database, applicationId, migrations);
-    const next = { number: migrations.length + 1, sql: 'CREATE TABLE added (id INTEGER PRIMARY KEY)' };
+    const next = { number: last + 1, sql: 'CREATE TABLE added (id INTEGER PRIMARY KEY)' };
     migrate(database, applicationId, [...migrations, next]);
     expect(schemaOf(database)).toContain('CREATE TABLE added');
     expect(() => migrate(database, applicationId, migrations)).toThrow('knows up to');
@@ -59,7 +62,7 @@ describe.each([
 
   it('changes nothing if a migration fails', () => {
     const database = new Database(':memory:');
-    const broken = { number: migrations.length + 1, sql: 'CREATE TABLE half (id INTEGER); nonsense' };
+    const broken = { number: last + 1, sql: 'CREATE TABLE half (id INTEGER); nonsense' };
     expect(() => migrate(database, applicationId, [...migrations, broken])).toThrow('syntax');
     expect(schemaOf(database)).toBe(';\n');
     expect(database.pragma('user_version', { simple: true })).toBe(0);

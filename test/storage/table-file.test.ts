@@ -79,7 +79,7 @@ describe('TableFile', () => {
     expect(() => table.apply([{ partition: 1, entries: entries(5, 7, 7) }])).toThrow('without gaps');
   });
 
-  it('remembers replies within log time and count, alike however the entries were batched', () => {
+  it('retains replies by log time and count, however the entries were batched', () => {
     const write = fc.record({
       wait: fc.integer({ min: 0, max: 700 }),
       key: fc.constantFrom('', 'i1', 'i2', 'i3', 'i4', 'i5', 'i6'),
@@ -99,13 +99,16 @@ describe('TableFile', () => {
           batched.apply([{ partition: 1, entries: log.slice(at, at + size) }]);
           at += size;
         }
-        expect(contents(batched, 1)).toBe(contents(oneByOne, 1));
-        const times = batched.database
-          .prepare('SELECT log_time FROM replies ORDER BY seq DESC')
-          .pluck()
-          .all();
-        expect(batched.replica(1)?.replyCount ?? 0).toBe(times.length);
-        for (const time of times.slice(3)) expect(logTime - Number(time)).toBeLessThanOrEqual(100);
+        const keyed = log.map(entryContent).filter(({ idempotencyKey }) => idempotencyKey !== '');
+        const versionsIn = ({ database }: TableFile) =>
+          database.prepare('SELECT version FROM remembered_replies').pluck().all();
+        const required = keyed
+          .filter((content, at) => logTime - content.logTime <= (keyed.length - at > 3 ? 100 : 1_000))
+          .map(({ version }) => `5-${version.seq}`);
+        expect(versionsIn(oneByOne)).toEqual(required);
+        // A block is deleted as a whole, so a batch may retain more.
+        expect(versionsIn(batched)).toEqual(expect.arrayContaining(required));
+        expect(batched.replica(1)?.replyCount ?? 0).toBe(versionsIn(batched).length);
       }),
       { numRuns: 60 },
     );
@@ -193,7 +196,8 @@ describe('TableFile', () => {
     );
     for (const table of [source, target]) table.apply([{ partition: 1, entries: rest }]);
     expect(contents(target, 1)).toBe(contents(source, 1));
-    expect(target.getReply(1, 'i1')).toBeNull();
+    target.apply([{ partition: 1, entries: [entry(5, 45, { logTime: 1_700_000_001_100 })] }]);
+    expect([target.getReply(1, 'i1'), target.getReply(1, 'i4')?.version.seq]).toEqual([null, 44]);
   });
 
   it('copies what was there when the copy was opened, and an empty partition too', () => {
@@ -256,7 +260,7 @@ describe('TableFile', () => {
       table.database.exec('ROLLBACK TO s; RELEASE s');
     }
     expect(valueOf(table, 1, 'key-2')).toBe('value-2');
-    table.database.exec('UPDATE replies SET digest = 8');
+    table.database.exec('UPDATE reply_blocks SET checksum = 8');
     expect(() => table.getReply(1, 'i')).toThrow('damaged');
   });
 

@@ -143,7 +143,7 @@ describe('room in the table that deletions have emptied', () => {
   });
 });
 
-describe('a table whose file cannot shrink, as release 0.1.0 makes it', () => {
+describe('a table whose file cannot shrink', () => {
   const canShrink = () => {
     const database = new Database(file, { readonly: true });
     const mode = database.pragma('auto_vacuum', { simple: true });

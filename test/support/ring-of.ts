@@ -5,7 +5,7 @@ import type { RingRecord, WorkerId } from '../../core/ring/ring-record.js';
 export function ringOf(version: number, epoch: number, primary: WorkerId): RingRecord {
   const voters = ['a', 'b', 'c'].map((id) => ({ id, storeId: `store-${id}` }));
   return {
-    formatVersion: 1,
+    formatVersion: 2,
     clusterId: 'test',
     version,
     epochCounter: epoch,

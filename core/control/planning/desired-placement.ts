@@ -5,10 +5,9 @@
  */
 import { planPlacement } from '../../ring/placement.js';
 import type { PartitionPlacement, PlacementMember } from '../../ring/placement.js';
-import { plainFormat } from '../../ring/ring-record.js';
 import type { PartitionRecord, RingRecord, WorkerId } from '../../ring/ring-record.js';
 import { holds } from '../../rules.js';
-import { readsNewestFormat } from '../ring/format-gate.js';
+import { readsFormat } from '../ring/format-gate.js';
 import type { WorkerDirectory, WorkerFacts } from '../workers/worker-directory.js';
 
 /** May hold replicas: expected to stay, heard of, and not away for longer than a restart takes. */
@@ -66,10 +65,10 @@ export class DesiredPlacement {
   }
 }
 
-/** One of an earlier release gets no further than the ring. One that has said nothing yet is waited for. */
+/** Returns false for a worker that cannot read the ring's data format. One that has not reported yet may. */
 function canRead({ formatVersion }: RingRecord, facts: WorkerFacts): boolean {
-  if (formatVersion === plainFormat || !holds('partitions-go-to-able-workers')) return true;
-  return facts.runId === '' || readsNewestFormat(facts);
+  if (!holds('partitions-go-to-able-workers')) return true;
+  return facts.runId === '' || readsFormat(facts, formatVersion);
 }
 
 function names(record: PartitionRecord, id: WorkerId): boolean {

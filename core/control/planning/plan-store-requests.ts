@@ -19,7 +19,6 @@ export interface StoreRequest {
 
 export function planStoreRequests(view: PlanView): StoreRequest[] {
   return view.workers.all().flatMap((facts) => {
-    // Earlier releases do not know these requests.
     if (facts.liveness !== 'alive' || facts.store === null) return [];
     // It is not known yet whose it is.
     if (facts.doubt === '' && !isVouched(facts)) return [];

@@ -5,7 +5,7 @@
  */
 import type { Limits } from '../../limits.js';
 import { planPlacement } from '../../ring/placement.js';
-import { newestFormat, plainFormat } from '../../ring/ring-record.js';
+import { newestFormat, oldestFormat } from '../../ring/data-format.js';
 import type { Member, PartitionRecord, RingRecord, WorkerId } from '../../ring/ring-record.js';
 import { allReadNewestFormat } from './format-gate.js';
 import { memberOf } from './membership.js';
@@ -65,7 +65,7 @@ export class FirstRing {
       };
     }
     const record = firstRing(this.shape, seen, expected, known);
-    const formatVersion = allReadNewestFormat(record, workers) ? newestFormat : plainFormat;
+    const formatVersion = allReadNewestFormat(record, workers) ? newestFormat() : oldestFormat;
     return { type: 'create', record: { ...record, formatVersion } };
   }
 }
@@ -104,7 +104,7 @@ export function firstRing(
     };
   });
   return {
-    formatVersion: plainFormat,
+    formatVersion: oldestFormat,
     clusterId,
     version: seen.version,
     epochCounter: seen.epoch,

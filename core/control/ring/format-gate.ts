@@ -1,33 +1,41 @@
 /**
- * When the ring may allow workers to write data that the release before cannot read. From then on one
- * cannot go back to that release. So after an upgrade it stays as it is for `rollbackWindowMs`, and every
- * worker has to be there when it is raised; a new cluster begins with the newest format.
+ * Decides when the ring may enable a data format that the previous release cannot read, which makes a rollback
+ * impossible. After an upgrade the format stays unchanged for `rollbackWindowMs`, and is then raised once every
+ * worker is up. A new cluster starts with the latest format.
  */
 import { isAble } from '../../protocol/run-id.js';
-import { newestFormat } from '../../ring/ring-record.js';
+import { newestFormat, oldestFormat } from '../../ring/data-format.js';
 import type { RingRecord } from '../../ring/ring-record.js';
 import { holds } from '../../rules.js';
 import type { WorkerDirectory, WorkerFacts } from '../workers/worker-directory.js';
 
-/** A worker that has not said yet what it can do is waited for. */
-export function readsNewestFormat({ runId }: WorkerFacts): boolean {
-  return isAble(runId, 'format2');
+/** Returns whether a worker is known to read a data format. Every worker reads the oldest one. */
+export function readsFormat({ runId }: WorkerFacts, format: number): boolean {
+  return format <= oldestFormat || isAble(runId, `format${format}`);
 }
 
-/** All that the record names, or that are to come, are there and read it. */
+/** Returns the latest data format that all of the given workers read. */
+export function commonFormat(workers: readonly WorkerFacts[]): number {
+  const isCommon = (format: number) => workers.every((facts) => readsFormat(facts, format));
+  let format = newestFormat();
+  while (!isCommon(format)) format -= 1;
+  return format;
+}
+
+/** Returns whether every member and every expected worker is up and reads the latest format. */
 export function allReadNewestFormat(record: Pick<RingRecord, 'members'>, workers: WorkerDirectory): boolean {
   if (!holds('gate-needs-every-worker')) return true;
   const expected = workers.all().filter((facts) => facts.expected !== null);
   const ids = new Set([...Object.keys(record.members), ...expected.map(({ id }) => id)]);
   return [...ids].every((id) => {
     const facts = workers.get(id);
-    return facts?.liveness === 'alive' && readsNewestFormat(facts);
+    return facts?.liveness === 'alive' && readsFormat(facts, newestFormat());
   });
 }
 
-/** As an earlier release does. One that is away may come back with either. */
+/** Returns whether a worker has reported that it does not read the latest format. */
 function isUnable(facts: WorkerFacts): boolean {
-  return facts.runId !== '' && !readsNewestFormat(facts);
+  return facts.runId !== '' && !readsFormat(facts, newestFormat());
 }
 
 export class FormatGate {
@@ -41,7 +49,7 @@ export class FormatGate {
 
   /** To be asked with every plan. */
   isDue(record: RingRecord, now: number): boolean {
-    if (record.formatVersion >= newestFormat) return false;
+    if (record.formatVersion >= newestFormat()) return false;
     if (this.workers.all().some(isUnable)) {
       this.readSince = null;
       return false;

@@ -4,7 +4,8 @@
  * comes.
  */
 import type { RingRecord } from '../../ring/ring-record.js';
-import { hasIdentity, newestFormat, rollbackTo, sameIdentity } from '../../ring/ring-record.js';
+import { newestFormat } from '../../ring/data-format.js';
+import { hasIdentity, rollbackTo, sameIdentity } from '../../ring/ring-record.js';
 import type { ClusterShape } from './first-ring.js';
 import { allReadNewestFormat } from './format-gate.js';
 import { withMembers } from './membership.js';
@@ -87,13 +88,13 @@ export class RingEdits {
     this.isAllowing = true;
     this.document.queue({
       apply: (current) =>
-        current.formatVersion < newestFormat && allReadNewestFormat(current, this.workers)
-          ? { ...current, formatVersion: newestFormat }
+        current.formatVersion < newestFormat() && allReadNewestFormat(current, this.workers)
+          ? { ...current, formatVersion: newestFormat() }
           : null,
       done: (outcome, record, now) => {
         this.isAllowing = false;
         if (outcome !== 'swapped') return;
-        this.dependencies.note('new data format', { format: newestFormat, rollbackTo: rollbackTo(record) });
+        this.dependencies.note('new data format', { format: newestFormat(), rollbackTo: rollbackTo(record) });
         this.dependencies.changed(now);
       },
     });

@@ -12,14 +12,13 @@
 import { parseInstant } from '../../backup/restorable.js';
 import { failureText, isPermanentFailure, isSameOrder } from '../../backup/restore-message.js';
 import type { FoundBackup, RestoreOrder, RestoreReport } from '../../backup/restore-message.js';
-import { isAble } from '../../protocol/run-id.js';
 import { clockValue, epochsPerSecond } from '../../ring/epoch-values.js';
 import type { RingRecord, WorkerId } from '../../ring/ring-record.js';
-import { newestFormat } from '../../ring/ring-record.js';
 import { holds } from '../../rules.js';
 import type { Emit } from '../control-event.js';
 import type { WorkerDirectory, WorkerFacts } from '../workers/worker-directory.js';
 import { restoredEpoch } from './epoch-clock.js';
+import { commonFormat } from './format-gate.js';
 import { firstRing } from './first-ring.js';
 import type { ClusterShape } from './first-ring.js';
 
@@ -70,8 +69,6 @@ export class RingFromBackup {
     const expected = this.workers.all().filter((facts) => facts.expected !== null);
     const silent = expected.filter((facts) => !facts.complete || facts.liveness !== 'alive');
     if (expected.length === 0 || silent.length > 0) return wait(`${namesOf(silent)} to say what they hold`);
-    const unable = expected.filter(({ runId }) => !isAble(runId, 'backup'));
-    if (unable.length > 0) return wait(`${namesOf(unable)} to run a release that can restore`);
     this.ask(expected, now);
     const answers = expected.flatMap((facts) => this.answerOf(facts) ?? []);
     const failures = expected.map((facts) => ({ id: facts.id, text: this.answerOf(facts)?.failed ?? '' }));
@@ -165,7 +162,7 @@ export class RingFromBackup {
         `the backup of ${parseInstant(plan.backup.folder).folder.split('/').at(-1) ?? ''} to be loaded, ${share} % so far`,
       );
     }
-    return { type: 'create', record: ringOf(plan, stores) };
+    return { type: 'create', record: { ...ringOf(plan, stores), formatVersion: commonFormat(expected) } };
   }
 }
 
@@ -176,7 +173,7 @@ function ringOf({ ring, epoch }: Plan, stores: ReadonlyMap<WorkerId, string>): R
     const [first = { id: '', storeId: '' }] = voters;
     return { epoch, attempt: epoch, primary: { ...first, bootCount: 0 }, voters, learners: [] };
   });
-  return { ...ring, formatVersion: newestFormat, partitions };
+  return { ...ring, partitions };
 }
 
 function wait(awaited: string): RestoreStep {

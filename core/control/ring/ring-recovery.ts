@@ -3,7 +3,6 @@
  * the newest ring that they stored, and for what their replicas have promised since.
  */
 import type { WorkerReportOf } from '../../protocol/control-message.js';
-import { isAble } from '../../protocol/run-id.js';
 import { WireError } from '../../protocol/wire.js';
 import { decodeRing } from '../../protocol/ring-payload.js';
 import { highestCount, isPossibleEpoch } from '../../ring/epoch-values.js';
@@ -113,9 +112,8 @@ export class RingRecovery {
   /** None while it is not known whose word it is. */
   private holderOf({ id, storeId, ring, replicas }: Answer): RingHolder[] {
     const facts = this.workers.get(id);
-    if (replicas === null || facts?.storeId !== storeId) return [];
-    if (facts.store === null && isAble(facts.runId, 'orders')) return [];
-    const home = facts.store?.report.home ?? '';
+    if (replicas === null || facts?.storeId !== storeId || facts.store === null) return [];
+    const { home } = facts.store.report;
     return [{ id, storeId, ring, replicas, home, isDoubted: facts.doubt !== '' }];
   }
 

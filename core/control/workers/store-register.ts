@@ -5,7 +5,6 @@
  * opened.
  */
 import type { WorkerReportOf } from '../../protocol/control-message.js';
-import { isAble } from '../../protocol/run-id.js';
 import type { Emit } from '../control-event.js';
 import { doubtByRuns } from '../../protocol/store-runs.js';
 import { lossesMax } from '../../ring/ring-notes.js';
@@ -205,7 +204,7 @@ export class StoreRegister {
     return doubt !== '' && (!this.isOurs(home) || this.isStranger(id, storeId, record));
   }
 
-  /** An earlier release does not keep the list of homes: then the workers' own word has to do. */
+  /** Accepts any home if the list of homes was lost with the ring's metadata. */
   private isOurs(home: string): boolean {
     if (!this.knowsHomes || !holds('vote-needs-known-home')) return true;
     return home === '' || home === this.home || this.homes.includes(home);
@@ -217,7 +216,8 @@ export class StoreRegister {
    */
   isProof({ id, storeId, runId, store }: WorkerFacts, record: RingRecord): boolean {
     if (!isNamedIn(record, { id, storeId })) return false;
-    if (!isAble(runId, 'orders')) return true;
+    // A worker that is reachable only through a relay sends neither heartbeats nor store reports.
+    if (runId === '') return true;
     return store !== null && this.isOurs(store.report.home);
   }
 

@@ -4,7 +4,6 @@
  */
 import type { ConfigurationKind } from '../../protocol/configuration-kind.js';
 import type { ReplicaReport, WorkerReportOf } from '../../protocol/control-message.js';
-import { isAble } from '../../protocol/run-id.js';
 import type { Identity, WorkerId } from '../../ring/ring-record.js';
 import type { WorkerExpectation } from '../control-event.js';
 
@@ -48,7 +47,7 @@ export interface WorkerFacts {
   peers: Map<WorkerId, PeerView>;
   /** When it told of them last. */
   peersAt: number;
-  /** What this run said of its store last, and when it said so first; null for earlier releases. */
+  /** What this run said of its store last, and when it said so first; null before its first report. */
   store: { report: WorkerReportOf<'store'>; heardAt: number } | null;
   /** Why its store has no vote and will not get one; '' if nothing speaks against it. */
   doubt: string;
@@ -246,9 +245,7 @@ export function isSteady(facts: WorkerFacts): boolean {
   return isFit(facts) && facts.complete;
 }
 
-/**
- * Its store was compared with all that is known, and nothing speaks against it. Earlier releases do not ask.
- */
-export function isVouched({ store, runId, doubt }: WorkerFacts): boolean {
-  return doubt === '' && (store === null ? !isAble(runId, 'orders') : store.report.votes);
+/** Returns whether the worker's store has been checked against the known state and may vote. */
+export function isVouched({ store, doubt }: WorkerFacts): boolean {
+  return doubt === '' && store?.report.votes === true;
 }

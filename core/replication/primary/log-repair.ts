@@ -4,7 +4,6 @@
  */
 import type { Entry } from '../../protocol/entry.js';
 import type { PeerMessageOf } from '../../protocol/peer-message.js';
-import { isAble } from '../../protocol/run-id.js';
 import type { WorkerId } from '../../ring/ring-record.js';
 import type { CopySender } from './copy-sender.js';
 import type { Context } from '../state/context.js';
@@ -68,8 +67,6 @@ export class LogRepair {
     message: PeerMessageOf<'report' | 'leftOut'>,
     { partition, log: { durable } }: Replica,
   ): void {
-    // Earlier releases do not know the answer.
-    if (!isAble(this.context.peers.get(from)?.run.runId ?? '', 'orders')) return;
     const throughSeq = divergence(durable, message) ?? durable.lastSeq;
     const { epoch, lastSeq } = message;
     this.context.send(from, { type: 'shared', partition, epoch, lastSeq, throughSeq });

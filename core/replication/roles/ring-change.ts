@@ -3,7 +3,6 @@
  * learn of other voters, step down, or are deleted.
  */
 import type { ControlRequestOf } from '../../protocol/control-message.js';
-import { isAble } from '../../protocol/run-id.js';
 import { WireError } from '../../protocol/wire.js';
 import { decodeRing } from '../../protocol/ring-payload.js';
 import type { PeerMessageOf } from '../../protocol/peer-message.js';
@@ -121,8 +120,7 @@ export class RingChange {
     if (shared.epoch === epoch && shared.lastSeq === durable.lastSeq)
       return !this.context.standing.wouldLose(replica, shared.throughSeq);
     const epochStarts = durable.epochStarts.slice(-epochStartsMax);
-    // An earlier release does not know the question: the replica stays until its primary is a newer one.
-    if (isAble(this.context.peers.get(primary.id)?.run.runId ?? '', 'orders'))
+    if (this.context.peers.has(primary.id))
       this.context.send(primary.id, {
         type: 'leftOut',
         partition,

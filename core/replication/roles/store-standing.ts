@@ -52,10 +52,7 @@ export class StoreStanding {
     return this.isVouched || this.isComparedByVoters(partition);
   }
 
-  /**
-   * Each of them has said that this run fits what it had heard of the store. One of an earlier release tells
-   * of a newer run when it greets, if it knows any.
-   */
+  /** Returns whether every other voter has confirmed that this run matches what it knows of the store. */
   private isComparedByVoters(partition: number): boolean {
     const { ring, self, peers } = this.context;
     const voters = ring?.partitions[partition]?.voters ?? [];
@@ -87,11 +84,6 @@ export class StoreStanding {
     const peer = this.context.peers.get(from);
     if (answer.doubt !== '') this.distrust(answer.doubt);
     else if (peer !== undefined) peer.hasCompared = true;
-  }
-
-  /** One of an earlier release knows no such order: that it sends the ring has to do. */
-  ringSentBy(controller: string): void {
-    if (this.context.controllers.get(controller)?.takesStores === false) this.confirm();
   }
 
   /** Nobody has newer states of these stores, the own one among them. */

@@ -39,11 +39,9 @@ export interface PeerState {
   isCompared: boolean;
   /** It finds nothing wrong with this worker's store. */
   hasCompared: boolean;
-  /**
-   * Position of this worker's store that it was told last; Infinity for earlier releases, which are not told.
-   */
+  /** The position of this worker's store that was last sent to the peer; -1 if none was. */
   toldPosition: number;
-  /** Its disk is an older image than this worker remembers: nothing it says counts. */
+  /** Its boot count is out of range, so its messages are ignored. */
   distrusted: boolean;
   heardAt: number;
   clock: PeerClock;
@@ -57,12 +55,8 @@ export interface ControllerState {
   /** Versions of the replicas' reports that this controller has seen. */
   reported: Map<number, number>;
   full: boolean;
-  /** It wants to hear of this worker's store, and gives orders about it. */
-  takesStores: boolean;
   /** What it was told last of the store; '' if nothing. */
   toldOfStore: string;
-  /** It sends the document of who may do what, and wants to hear which one is here. */
-  takesAccess: boolean;
   /** It accepts reports of rejected configuration. */
   takesConfiguration: boolean;
   /** The rejected kinds that were last reported to it, joined by commas; null before the first report. */

@@ -6,7 +6,6 @@
  *
  * Only time in which the process was awake counts: when it goes on, retries that came meanwhile are still to
  * be read. Nothing is made up for later, so this clock is behind the wall clock by all that did not count.
- * Release 0.1.0 takes the later of the two: if it leads again, keys look older by so much.
  */
 import type { Entry } from '../../protocol/entry.js';
 import { entryLogTime } from '../../protocol/entry.js';

@@ -8,7 +8,8 @@ import { assert } from '../../assert.js';
 import type { Entry } from '../../protocol/entry.js';
 import type { AckMemory } from '../../protocol/log-command.js';
 import type { WorkerId } from '../../ring/ring-record.js';
-import { plainFormat, storeKey } from '../../ring/ring-record.js';
+import { oldestFormat } from '../../ring/data-format.js';
+import { storeKey } from '../../ring/ring-record.js';
 import { holds } from '../../rules.js';
 import { archivedSeq, archiveRetentionBytesMax } from '../state/archive-cursors.js';
 import type { Context } from '../state/context.js';
@@ -197,7 +198,7 @@ export class Applier {
     this.context.emit({
       type: 'apply',
       batches: batches.map(({ replica, entries }) => ({ partition: replica.partition, entries })),
-      dataFormat: this.context.ring?.formatVersion ?? plainFormat,
+      dataFormat: this.context.ring?.formatVersion ?? oldestFormat,
       done: (outcome) => {
         if (outcome === 'applied') {
           this.aheadBytesMax *= 2;

@@ -26,6 +26,7 @@ import type { StoreRow } from './log-columns.js';
 import { noRows } from './log-rows.js';
 import type { LogRows } from './log-rows.js';
 import { refuseOtherWorker } from './log-owner.js';
+import { rejectObsoleteLog } from './obsolete-log.js';
 import { LogTables } from './log-tables.js';
 import { applicationIds, migrate, refreshView } from '../schema-migration.js';
 import type { Migration } from '../schema-migration.js';
@@ -82,6 +83,7 @@ export class LogFile {
     try {
       if (typeof source === 'string') source = opened = new Database(source, { timeout: lockWaitMs });
       this.database = source;
+      rejectObsoleteLog(this.database);
       configureLog(this.database, options.pagesMax);
       const { migrations = logMigrations } = options;
       migrate(this.database, applicationIds.log, migrations);
@@ -105,7 +107,7 @@ export class LogFile {
         throw new ForeignStore(`the log is of cluster ${found.clusterId}, not of ${clusterId}`);
       }
       const folder = path.dirname(this.database.name);
-      if (worker !== undefined) refuseOtherWorker(worker, this.tables.ownership.owner(), found, folder);
+      if (worker !== undefined) refuseOtherWorker(worker, this.tables.ownership.owner(), folder);
       return found;
     }
     const row: StoreRow = {

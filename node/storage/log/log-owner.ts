@@ -1,15 +1,9 @@
-/**
- * Whose store this is, and which runs it has had: small tables beside the others, which earlier releases
- * leave alone. They are no part of the numbered schema, so that an earlier release can go on with the file.
- */
+/** The log's `owner` and `runs` tables: the worker that owns the store, and its latest starts. */
 import type Database from 'better-sqlite3';
 import type { StoreRun } from '../../../core/protocol/log-command.js';
-import { decodeRing } from '../../../core/protocol/ring-payload.js';
-import { WireError } from '../../../core/protocol/wire.js';
 import { holds } from '../../../core/rules.js';
 import { fieldsChecksum } from '../checksum.js';
 import { StoreLostData, ForeignStore } from '../storage-error.js';
-import type { StoreRow } from './log-columns.js';
 
 export interface OwnerRow {
   /** '' until a worker has claimed the store. */
@@ -26,22 +20,6 @@ export type RunColumns = [bootCount: number, runId: string, begunAt: number, che
 /** Runs that a store lists: the newest. */
 export const runsMax = 64;
 
-const tables = `
-CREATE TABLE IF NOT EXISTS owner (
-  id INTEGER PRIMARY KEY CHECK (id = 1),
-  worker TEXT NOT NULL,
-  home TEXT NOT NULL,
-  changes INTEGER NOT NULL,
-  checksum INTEGER NOT NULL
-) STRICT;
-CREATE TABLE IF NOT EXISTS runs (
-  boot_count INTEGER PRIMARY KEY,
-  run_id TEXT NOT NULL,
-  -- Position of the store when the run began.
-  begun_at INTEGER NOT NULL,
-  checksum INTEGER NOT NULL
-) STRICT;`;
-
 export function ownerColumns({ worker, home, changes }: OwnerRow): OwnerColumns {
   return [worker, home, changes, fieldsChecksum([worker, home, changes])];
 }
@@ -56,9 +34,6 @@ export class LogOwner {
   private readonly forgetRunStatement;
 
   constructor(private readonly database: Database.Database) {
-    if (database.prepare("SELECT 1 FROM sqlite_schema WHERE name = 'runs'").get() === undefined) {
-      database.transaction(() => database.exec(tables))();
-    }
     this.ownerStatement = database.prepare<OwnerColumns>(
       'INSERT OR REPLACE INTO owner VALUES (1, ?, ?, ?, ?)',
     );
@@ -86,7 +61,7 @@ export class LogOwner {
     return { worker, home, changes };
   }
 
-  /** The oldest first. Those of earlier releases are missing, and corrupt ones are left out. */
+  /** Returns the runs, oldest first. Corrupt rows are omitted. */
   runs(): StoreRun[] {
     const rows = this.database.prepare<[], RunColumns>('SELECT * FROM runs ORDER BY boot_count').raw().all();
     return rows
@@ -95,28 +70,11 @@ export class LogOwner {
   }
 }
 
-/**
- * @throws ForeignStore if another worker owns the store. One of an earlier release belongs to whom the ring
- * in it says, if it names the store at all.
- */
-export function refuseOtherWorker(worker: string, owner: OwnerRow, store: StoreRow, folder: string): void {
-  if (!holds('store-names-worker')) return;
-  const owners = owner.worker === '' ? workersInRing(store) : [owner.worker];
-  if (owners.length === 0 || owners.includes(worker)) return;
+/** @throws ForeignStore if another worker owns the store */
+export function refuseOtherWorker(worker: string, owner: OwnerRow, folder: string): void {
+  if (!holds('store-names-worker') || owner.worker === '' || owner.worker === worker) return;
   throw new ForeignStore(
-    `${folder} belongs to ${owners.join(' or ')}, not to ${worker}: nothing in it was changed; ` +
+    `${folder} belongs to ${owner.worker}, not to ${worker}: nothing in it was changed; ` +
       'give each worker its own folder or volume back, then start it again',
   );
-}
-
-function workersInRing({ ring, storeId }: StoreRow): string[] {
-  if (ring === null) return [];
-  try {
-    const { partitions } = decodeRing(ring);
-    const named = partitions.flatMap(({ voters, learners }) => [...voters, ...learners]);
-    return [...new Set(named.filter((identity) => identity.storeId === storeId).map(({ id }) => id))];
-  } catch (error) {
-    if (!(error instanceof WireError)) throw error;
-    return [];
-  }
 }

@@ -2,7 +2,7 @@
  * What one transaction of the log writes, row by row: gathered in memory while its commands run, then written
  * in one go by whoever commits it, on this thread or on another. Plain data that can be posted; no decisions.
  */
-import { plainFormat } from '../../../core/ring/ring-record.js';
+import { oldestFormat } from '../../../core/ring/data-format.js';
 import type { PeerColumns, ReplicaColumns, StoreColumns } from './log-columns.js';
 import type { OwnerColumns, RunColumns } from './log-owner.js';
 
@@ -30,7 +30,7 @@ export interface LogRows {
 
 export function noRows(): LogRows {
   const lists = { slots: [], gone: [], replicas: [], peerRuns: [] };
-  return { dataFormat: plainFormat, ...lists, store: null, owner: null, run: null };
+  return { dataFormat: oldestFormat, ...lists, store: null, owner: null, run: null };
 }
 
 /** There is nothing to commit. */

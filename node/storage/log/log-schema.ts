@@ -4,7 +4,6 @@
  * SQL, so that any sqlite3 tool shows keys and values; nothing in the program reads it.
  */
 import { blockBytes, blockFormat, headBytes, itemBytes } from './log-block.js';
-import { packRows } from './log-conversion.js';
 import type { Migration, View } from '../schema-migration.js';
 
 /** A number of so many bytes in a blob, each found as its place in a blob of all 256. `at` counts from 1. */
@@ -38,17 +37,6 @@ const entryColumns = `SELECT partition, seq, epoch, kind, created,
   length(entry) AS entry_bytes
 FROM parts ORDER BY partition, seq`;
 
-const entriesViewOfRows = `
-CREATE VIEW entries AS
-WITH byte_values(bytes) AS MATERIALIZED (VALUES (x'${allBytes}')),
-parts AS (
-  SELECT log.id, log.partition, log.seq, log.epoch, log.entry,
-    ${entryParts}
-  FROM log JOIN replicas ON replicas.partition = log.partition
-  WHERE log.id >= replicas.first_id
-)
-${entryColumns}`;
-
 /** Where an item's field begins. Items lie at the end of a block, the first one last. */
 function itemField(offset: number): string {
   return `(${blockBytes + 1 + offset} - (item + 1) * ${itemBytes})`;
@@ -56,9 +44,10 @@ function itemField(offset: number): string {
 
 const itemBytesText = numberAt('block', itemField(3), 4);
 
-/** `inPieces`: an entry of a record that has several blocks, which are one after the other in `whole`. */
-function entriesView(inPieces: string): string {
-  return `CREATE VIEW entries AS
+/** An entry of a multi-block record. `whole` is the concatenation of the record's blocks. */
+const inPieces = `substr(whole, at - ${headBytes}, ${itemBytesText})`;
+
+const entriesViewSql = `CREATE VIEW entries AS
 WITH RECURSIVE byte_values(bytes) AS MATERIALIZED (VALUES (x'${allBytes}')),
 records AS MATERIALIZED (
   SELECT block, ${numberAt('block', 2, 7)} AS record, ${numberAt('block', 9, 2)} AS piece,
@@ -92,11 +81,11 @@ parts AS (
   WHERE flags = 0 AND record >= replicas.first_record AND seq > replicas.base_seq
 )
 ${entryColumns}`;
-}
 
 export const logMigrations: readonly Migration[] = [
   {
-    number: 1,
+    number: 4,
+    upgradeSql: '',
     sql: `
 CREATE TABLE store (
   id INTEGER PRIMARY KEY CHECK (id = 1),
@@ -117,34 +106,17 @@ CREATE TABLE replicas (
   base_seq INTEGER NOT NULL,
   commit_seq INTEGER NOT NULL,
   copy_number INTEGER NOT NULL,
-  -- Rows of the log with a lower id are waiting to be removed.
-  first_id INTEGER NOT NULL,
+  -- What records with a lower number hold of this partition counts no more.
+  first_record INTEGER NOT NULL,
   -- Emptied because of damage, and not filled since.
   forgotten INTEGER NOT NULL,
   acks TEXT NOT NULL,
   checksum INTEGER NOT NULL
 ) STRICT;
 CREATE TABLE log (
-  id INTEGER PRIMARY KEY,
-  partition INTEGER NOT NULL,
-  seq INTEGER NOT NULL,
-  epoch INTEGER NOT NULL,
-  entry BLOB NOT NULL
+  slot INTEGER PRIMARY KEY,
+  block BLOB NOT NULL
 ) STRICT;
-CREATE TABLE peer_runs (
-  id TEXT PRIMARY KEY,
-  store_id TEXT NOT NULL,
-  boot_count INTEGER NOT NULL,
-  run_id TEXT NOT NULL,
-  checksum INTEGER NOT NULL
-) STRICT;
-${entriesViewOfRows};`,
-  },
-  {
-    // Of each store of a peer, not of the last one alone. Row ids tell which was seen last.
-    number: 2,
-    sql: `
-ALTER TABLE peer_runs RENAME TO peer_runs_before;
 CREATE TABLE peer_runs (
   id TEXT NOT NULL,
   store_id TEXT NOT NULL,
@@ -153,47 +125,21 @@ CREATE TABLE peer_runs (
   checksum INTEGER NOT NULL,
   PRIMARY KEY (id, store_id)
 ) STRICT;
-INSERT INTO peer_runs SELECT * FROM peer_runs_before;
-DROP TABLE peer_runs_before;`,
-  },
-  {
-    // Blocks that are written over in place, instead of a row for each entry, to be removed when it counts no
-    // more.
-    number: 3,
-    sql: `
-DROP VIEW entries;
-ALTER TABLE log RENAME TO log_rows;
-ALTER TABLE replicas RENAME TO replicas_before;
-CREATE TABLE log (
-  slot INTEGER PRIMARY KEY,
-  block BLOB NOT NULL
-) STRICT;
-CREATE TABLE replicas (
-  partition INTEGER PRIMARY KEY,
-  promised_epoch INTEGER NOT NULL,
-  synced_epoch INTEGER NOT NULL,
-  epoch_starts TEXT NOT NULL,
-  base_seq INTEGER NOT NULL,
-  commit_seq INTEGER NOT NULL,
-  copy_number INTEGER NOT NULL,
-  -- What records with a lower number hold of this partition counts no more.
-  first_record INTEGER NOT NULL,
-  -- Emptied because of damage, and not filled since.
-  forgotten INTEGER NOT NULL,
-  acks TEXT NOT NULL,
+CREATE TABLE owner (
+  id INTEGER PRIMARY KEY CHECK (id = 1),
+  worker TEXT NOT NULL,
+  home TEXT NOT NULL,
+  changes INTEGER NOT NULL,
   checksum INTEGER NOT NULL
 ) STRICT;
-INSERT INTO replicas SELECT * FROM replicas_before;
-DROP TABLE replicas_before;
-${entriesView('whole')};`,
-    convert: packRows,
+CREATE TABLE runs (
+  boot_count INTEGER PRIMARY KEY,
+  run_id TEXT NOT NULL,
+  -- Position of the store when the run began.
+  begun_at INTEGER NOT NULL,
+  checksum INTEGER NOT NULL
+) STRICT;`,
   },
-  // A number alone: the log is as before, and holds a ring under which the table is not.
-  { number: 4, dataFormat: 2, sql: '' },
 ];
 
-/** Since a record of several blocks may hold several entries. */
-export const currentEntriesView: View = {
-  name: 'entries',
-  sql: entriesView(`substr(whole, at - ${headBytes}, ${itemBytesText})`),
-};
+export const currentEntriesView: View = { name: 'entries', sql: entriesViewSql };

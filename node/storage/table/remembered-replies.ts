@@ -7,9 +7,8 @@ import type Database from 'better-sqlite3';
 import type { EntryContent } from '../../../core/protocol/entry.js';
 import { rememberedMs } from '../../../core/replication/state/log-time.js';
 import type { RememberedLimits } from '../../../core/replication/state/log-time.js';
-import { ReplyBlocks, hasBlocks } from './reply-blocks.js';
+import { ReplyBlocks } from './reply-blocks.js';
 import type { Reply } from './reply-blocks.js';
-import { ReplyRows } from './reply-rows.js';
 import type { TableReplica, TableStage } from './table-slots.js';
 
 /** `result`: of a transaction, which counts as a put. */
@@ -22,34 +21,23 @@ export function replyOf(content: EntryContent, logTime: number, result: Uint8Arr
 }
 
 export class RememberedReplies {
-  private readonly rows: ReplyRows;
-  private blocks: ReplyBlocks | null = null;
+  private readonly blocks: ReplyBlocks;
   /** By partition: log time before which none is due to be forgotten. */
   private readonly oldest = new Map<number, number>();
 
   constructor(
-    private readonly database: Database.Database,
+    database: Database.Database,
     private readonly limits: RememberedLimits,
   ) {
-    this.rows = new ReplyRows(database);
-  }
-
-  /** Call when the file has got the table of blocks, or may have lost it with a transaction. */
-  lookForBlocks(): void {
-    const isThere = hasBlocks(this.database);
-    if (isThere !== (this.blocks !== null)) this.blocks = isThere ? new ReplyBlocks(this.database) : null;
+    this.blocks = new ReplyBlocks(database);
   }
 
   /** Of entries that follow each other and are being applied, or of a copy that is being staged. */
   add(owner: TableReplica | TableStage, replies: readonly Reply[]): void {
     if (replies.length === 0) return;
     const { partition, slot } = owner;
-    if (this.blocks === null) {
-      owner.replyCount += this.rows.add(partition, slot, replies);
-    } else {
-      this.blocks.add(partition, slot, replies);
-      owner.replyCount += replies.length;
-    }
+    this.blocks.add(partition, slot, replies);
+    owner.replyCount += replies.length;
   }
 
   prune(replica: TableReplica): void {
@@ -58,12 +46,9 @@ export class RememberedReplies {
     const isDue = (logTime: number, left: number) =>
       appliedLogTime - logTime > rememberedMs(left, this.limits);
     if (!isDue(this.oldest.get(partition) ?? 0, replyCount)) return;
-    // Rows are older than any block.
-    const { count, oldest } = this.rows.prune(slot, replyCount, isDue);
-    const left =
-      oldest === null && this.blocks !== null ? this.blocks.prune(slot, count, isDue) : { count, oldest };
+    const left = this.blocks.prune(slot, replyCount, isDue);
     replica.replyCount = left.count;
-    this.oldest.set(partition, left.oldest ?? Number.POSITIVE_INFINITY);
+    this.oldest.set(partition, left.oldest);
     if (left.count === 0) this.oldest.delete(partition);
   }
 
@@ -75,12 +60,10 @@ export class RememberedReplies {
   /** A transaction was taken back. */
   takenBack(): void {
     this.oldest.clear();
-    this.lookForBlocks();
   }
 
   /** Removes some of a slot that nothing points to; answers how many. */
   reclaim(slot: number, rowsMax: number): number {
-    const rows = this.rows.reclaim(slot, rowsMax);
-    return rows > 0 || this.blocks === null ? rows : this.blocks.reclaim(slot, Math.ceil(rowsMax / 100));
+    return this.blocks.reclaim(slot, Math.ceil(rowsMax / 100));
   }
 }

@@ -1,8 +1,6 @@
 /**
  * Remembered replies in blocks: all that one transaction remembers of a partition is one row, so that a
- * request with an idempotency key costs the table hardly more than one without. Earlier releases do not know
- * this table: it exists once the ring allows data of format 2, and what was written before stays in `replies`
- * until it is forgotten.
+ * request with an idempotency key costs the table hardly more than one without.
  *
  * A block is plain JSON, for people and for the view `remembered_replies`. Beside it stand the hashes of its
  * idempotency keys: they are all that a primary keeps in memory (`reply-index.ts`).
@@ -31,38 +29,6 @@ type BlockFields = [
 const repliesPerBlock = 1_000;
 const resultBytesPerBlock = 1024 * 1024;
 
-export const replyBlocksSql = `
-CREATE TABLE reply_blocks (
-  id INTEGER PRIMARY KEY,
-  slot INTEGER NOT NULL,
-  -- Position and log time of the newest reply in it.
-  last_seq INTEGER NOT NULL,
-  log_time REAL NOT NULL,
-  reply_count INTEGER NOT NULL,
-  -- Of each idempotency key, four bytes.
-  hashes BLOB NOT NULL,
-  replies TEXT NOT NULL,
-  checksum INTEGER NOT NULL,
-  UNIQUE (slot, last_seq)
-) STRICT;
-DROP VIEW remembered_replies;
-CREATE VIEW remembered_replies AS
-WITH all_replies (slot, idempotency_key, epoch, seq, kind, created, log_time) AS (
-  SELECT slot, idempotency_key, epoch, seq, kind, created, log_time FROM replies
-  UNION ALL
-  SELECT slot, value ->> 0, value ->> 1, value ->> 2, value ->> 3, value ->> 4, value ->> 6
-  FROM reply_blocks, json_each(replies)
-)
-SELECT partition, idempotency_key, epoch || '-' || seq AS version, kind, created,
-  datetime(log_time / 1000, 'unixepoch') AS log_time
-FROM replicas JOIN all_replies USING (slot) ORDER BY partition, seq;`;
-
-/** Whether the file has the table by now. */
-export function hasBlocks(database: Database.Database): boolean {
-  const sql = "SELECT 1 FROM sqlite_schema WHERE type = 'table' AND name = 'reply_blocks'";
-  return database.prepare(sql).get() !== undefined;
-}
-
 /** Returns the index hash of a record ID. IDs with the same scope have the same hash. */
 export function hashOf(recordId: string): number {
   return crc32(scopeOf(recordId)) | 0;
@@ -89,7 +55,7 @@ export function isSoundBlock(partition: number, lastSeq: number, replies: string
   return checksumOf(partition, lastSeq, replies) === checksum;
 }
 
-/** The statements that change them, for a file that has the table. */
+/** The statements that add and remove blocks. */
 export class ReplyBlocks {
   private readonly insert;
   private readonly oldest;

@@ -2,17 +2,16 @@
  * A consistent view of one partition, read in chunks from a connection of its own, in one read transaction,
  * while the table goes on. First the rows by key, then the remembered replies by position. The last of them
  * tells the log time that the table has come to: if that of the newest entry is not remembered, a reply to no
- * request stands for it, which release 0.1.0 keeps like any other.
+ * request stands for it.
  */
 import Database from 'better-sqlite3';
 import { Writer } from '../../../core/protocol/wire.js';
 import { storageFailure } from '../storage-error.js';
-import { hasBlocks, parseBlock } from './reply-blocks.js';
+import { parseBlock } from './reply-blocks.js';
 import { copyRecordCodec, replyChecksum } from './table-row.js';
 import type { CopyRecord, StoredReply } from './table-row.js';
 
 type RowColumns = [Uint8Array, number, number, string, Uint8Array, number];
-type ReplyColumns = [string, number, number, 'put' | 'delete', number, number, number, number];
 
 export interface CopyChunk {
   rows: Uint8Array;
@@ -21,8 +20,6 @@ export interface CopyChunk {
 
 const rowsSql = `SELECT key, epoch, seq, content_type, value, checksum FROM rows
   WHERE slot = ? AND key > ? ORDER BY key`;
-const repliesSql = `SELECT idempotency_key, epoch, seq, kind, created, digest, log_time, checksum FROM replies
-  WHERE slot = ? AND seq > ? AND idempotency_key <> '' ORDER BY seq`;
 const blocksSql = `SELECT last_seq, replies, checksum FROM reply_blocks
   WHERE slot = ? AND last_seq > ? ORDER BY last_seq`;
 
@@ -30,7 +27,6 @@ export class TableCopy {
   readonly atSeq: number;
   private readonly connection: Database.Database;
   private readonly rowStatement;
-  private readonly replyStatement;
   private readonly blockStatement;
   private readonly slot: number;
   private readonly logTime: number;
@@ -56,10 +52,7 @@ export class TableCopy {
       .get(partition);
     [this.slot, this.atSeq, this.logTime] = found ?? [0, 0, 0];
     this.rowStatement = this.connection.prepare<[number, Uint8Array], RowColumns>(rowsSql).raw();
-    this.replyStatement = this.connection.prepare<[number, number], ReplyColumns>(repliesSql).raw();
-    this.blockStatement = hasBlocks(this.connection)
-      ? this.connection.prepare<[number, number], [number, string, number]>(blocksSql).raw()
-      : null;
+    this.blockStatement = this.connection.prepare<[number, number], [number, string, number]>(blocksSql).raw();
   }
 
   /** The next records, about `bytesMax` of them but at least one. @throws StorageFailure */
@@ -89,22 +82,6 @@ export class TableCopy {
   }
 
   private readReplies(writer: Writer, bytesMax: number): boolean {
-    for (const columns of this.replyStatement.iterate(this.slot, this.lastReplySeq)) {
-      const [idempotencyKey, epoch, seq, kind, created, digest, logTime, checksum] = columns;
-      const reply: StoredReply = {
-        idempotencyKey,
-        epoch,
-        seq,
-        kind,
-        created: created === 1,
-        digest,
-        logTime,
-        checksum,
-      };
-      copyRecordCodec.write(writer, { type: 'reply', ...reply });
-      this.lastReplySeq = seq;
-      if (writer.at >= bytesMax) return false;
-    }
     if (!this.readBlocks(writer, bytesMax)) return false;
     if (this.lastReplySeq < this.atSeq) this.writeLogTime(writer);
     return true;
@@ -112,7 +89,7 @@ export class TableCopy {
 
   /** As the same records, one for each reply: whoever takes them in keeps them in its own way. */
   private readBlocks(writer: Writer, bytesMax: number): boolean {
-    const blocks = this.blockStatement?.iterate(this.slot, this.lastReplySeq) ?? [];
+    const blocks = this.blockStatement.iterate(this.slot, this.lastReplySeq);
     for (const [lastSeq, text, sum] of blocks) {
       for (const reply of parseBlock(this.partition, lastSeq, text, sum)) {
         const checksum = replyChecksum(this.partition, reply);

@@ -8,13 +8,12 @@ import Database from 'better-sqlite3';
 import { AssertionError, assert } from '../../../core/assert.js';
 import { entryChanges, entryResult } from '../../../core/protocol/entry-changes.js';
 import type { EntryChange } from '../../../core/protocol/entry-changes.js';
-import { transactionFormat } from '../../../core/protocol/transaction.js';
 import { entryContent, entryFormatOf, hasSeveralChanges } from '../../../core/protocol/entry.js';
 import type { Entry } from '../../../core/protocol/entry.js';
 import type { Row } from '../../../core/protocol/operation.js';
 import type { RangeRead, TableRange } from '../../../core/protocol/range-read.js';
 import type { RememberedLimits } from '../../../core/replication/state/log-time.js';
-import { plainFormat } from '../../../core/ring/ring-record.js';
+import { oldestFormat } from '../../../core/ring/data-format.js';
 import { holds } from '../../../core/rules.js';
 import type { AppliedPosition, RememberedReply } from '../../ports.js';
 import { emptyWal, syncAll } from '../log/log-file.js';
@@ -24,6 +23,7 @@ import { lockWaitMs } from '../lock-holders.js';
 import { isFull, isLocked, openingError, storageFailure } from '../storage-error.js';
 import { RememberedReplies, replyOf } from './remembered-replies.js';
 import type { Reply } from './reply-blocks.js';
+import { convertReplyRows } from './reply-conversion.js';
 import { TableCopy } from './table-copy.js';
 import { TableReader } from './table-reader.js';
 import { parseChunk, replyIn } from './table-row.js';
@@ -73,7 +73,7 @@ export class TableFile {
   private synced: AppliedPosition[];
   private failed = false;
   /** What the file was made ready for, since it was opened. */
-  private format = plainFormat;
+  private format = oldestFormat;
 
   /** @throws ForeignStore, StoreLostData (a row about a partition is corrupt), StorageFailure */
   constructor(source: Database.Database | string, options: TableFileOptions) {
@@ -86,9 +86,9 @@ export class TableFile {
       migrate(this.database, applicationIds.table, this.migrations);
       this.storeId = this.openStore(options.newStoreId);
       this.slots = new TableSlots(this.database);
+      convertReplyRows(this.database);
       this.rows = new TableRows(this.database);
       this.replies = new RememberedReplies(this.database, options.limits);
-      this.replies.lookForBlocks();
       this.reader = new TableReader(this.database);
       this.synced = this.positions();
     } catch (error) {
@@ -151,7 +151,7 @@ export class TableFile {
    * done. `dataFormat`: what the ring allows to be written.
    * @throws StorageFailure
    */
-  apply(batches: readonly ApplyBatch[], dataFormat = plainFormat): 'applied' | 'full' {
+  apply(batches: readonly ApplyBatch[], dataFormat = oldestFormat): 'applied' | 'full' {
     const merged = new Map<number, Entry[]>();
     for (const { partition, entries } of batches) {
       const held = merged.get(partition);
@@ -170,7 +170,6 @@ export class TableFile {
   private prepareFor(format: number): void {
     if (format <= this.format) return;
     prepareFor(format, this.database, this.migrations);
-    this.replies.lookForBlocks();
     this.format = format;
   }
 
@@ -243,7 +242,6 @@ export class TableFile {
     const fits = held?.number === number && held.atSeq === atSeq && held.nextChunk === chunk;
     if (chunk !== 0 && (!fits || held.complete)) return 'malformed';
     const write = () => {
-      if (records.some(({ type }) => type === 'transactionReply')) this.prepareFor(transactionFormat);
       const stage =
         chunk === 0 || held === undefined ? this.slots.beginStage(partition, number, atSeq) : held;
       this.putRecords(stage, records);
@@ -334,7 +332,7 @@ export class TableFile {
       if (!isFull(error)) throw error instanceof AssertionError ? error : storageFailure(doing, error);
       this.slots.load();
       this.replies.takenBack();
-      this.format = plainFormat;
+      this.format = oldestFormat;
       this.failed = false;
       return false;
     } finally {

@@ -4,7 +4,7 @@
  *
  * SQLite can move the last pages of a file to empty ones and end the file there. For that it keeps a page for
  * every 800 others which tells who points to them, from the first page of the file on (`auto_vacuum`).
- * A file of release 0.1.0 has none, and that release goes on with one that has.
+ * A file that was created without `auto_vacuum` cannot shrink until it is rebuilt.
  *
  * It looks for each page in the list of all that are empty. So the more that are, the fewer are moved at
  * once: nobody waits for longer, but a file of many gigabytes takes days. Opening a file ends that sooner: it

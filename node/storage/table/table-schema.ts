@@ -4,11 +4,30 @@
  * nothing points to any more are removed bit by bit. The views show what a partition holds, plainly.
  */
 import type { Migration } from '../schema-migration.js';
-import { replyBlocksSql } from './reply-blocks.js';
+
+const replyBlocksSql = `
+CREATE TABLE reply_blocks (
+  id INTEGER PRIMARY KEY,
+  slot INTEGER NOT NULL,
+  -- Position and log time of the newest reply in it.
+  last_seq INTEGER NOT NULL,
+  log_time REAL NOT NULL,
+  reply_count INTEGER NOT NULL,
+  -- Of each idempotency key, four bytes.
+  hashes BLOB NOT NULL,
+  replies TEXT NOT NULL,
+  checksum INTEGER NOT NULL,
+  UNIQUE (slot, last_seq)
+) STRICT;
+CREATE VIEW remembered_replies AS
+SELECT partition, value ->> 0 AS idempotency_key, (value ->> 1) || '-' || (value ->> 2) AS version,
+  value ->> 3 AS kind, value ->> 4 AS created, datetime((value ->> 6) / 1000, 'unixepoch') AS log_time
+FROM replicas JOIN reply_blocks USING (slot), json_each(replies) ORDER BY partition, value ->> 2;`;
 
 export const tableMigrations: readonly Migration[] = [
   {
-    number: 1,
+    number: 2,
+    upgradeSql: `DROP VIEW remembered_replies; ${replyBlocksSql}`,
     sql: `
 CREATE TABLE store (
   id INTEGER PRIMARY KEY CHECK (id = 1),
@@ -48,6 +67,7 @@ CREATE TABLE rows (
   value BLOB NOT NULL,
   UNIQUE (slot, key)
 ) STRICT;
+-- Always empty. Release 0.2.0 needs it after a rollback.
 CREATE TABLE replies (
   slot INTEGER NOT NULL,
   seq INTEGER NOT NULL,
@@ -65,10 +85,6 @@ CREATE VIEW entries AS
 SELECT replicas.partition, CAST(rows.key AS TEXT) AS key, rows.epoch || '-' || rows.seq AS version,
   rows.content_type, CAST(rows.value AS TEXT) AS value, length(rows.value) AS value_bytes
 FROM replicas JOIN rows ON rows.slot = replicas.slot ORDER BY replicas.partition, rows.key;
-CREATE VIEW remembered_replies AS
-SELECT replicas.partition, replies.idempotency_key, replies.epoch || '-' || replies.seq AS version, replies.kind,
-  replies.created, datetime(replies.log_time / 1000, 'unixepoch') AS log_time
-FROM replicas JOIN replies ON replies.slot = replicas.slot ORDER BY replicas.partition, replies.seq;`,
+${replyBlocksSql}`,
   },
-  { number: 2, dataFormat: 2, sql: replyBlocksSql },
 ];

@@ -5,8 +5,8 @@
  */
 import type Database from 'better-sqlite3';
 import { isCorrupt, storageFailure } from '../storage-error.js';
-import { hasBlocks, isSoundBlock } from './reply-blocks.js';
-import { replyChecksum, rowChecksum } from './table-row.js';
+import { isSoundBlock } from './reply-blocks.js';
+import { rowChecksum } from './table-row.js';
 
 type RowColumns = [
   id: number,
@@ -18,19 +18,6 @@ type RowColumns = [
   value: Uint8Array,
   checksum: number,
   idByKey: number | null,
-];
-type ReplyColumns = [
-  partition: number | null,
-  slot: number,
-  seq: number,
-  epoch: number,
-  idempotencyKey: string,
-  kind: 'put' | 'delete',
-  created: number,
-  digest: number,
-  logTime: number,
-  checksum: number,
-  seqByKey: number | null,
 ];
 type BlockColumns = [
   id: number,
@@ -52,14 +39,6 @@ const keysSql = `
 SELECT slot, key, epoch FROM rows INDEXED BY sqlite_autoindex_rows_1
 WHERE (slot, key) > (?, ?) ORDER BY slot, key LIMIT ?`;
 
-const repliesSql = `
-SELECT replicas.partition, found.slot, found.seq, found.epoch, found.idempotency_key, found.kind,
-  found.created, found.digest, found.log_time, found.checksum,
-  (SELECT seq FROM replies AS same INDEXED BY sqlite_autoindex_replies_2
-    WHERE same.slot = found.slot AND same.idempotency_key = found.idempotency_key)
-FROM (SELECT * FROM replies WHERE (slot, seq) > (?, ?) ORDER BY slot, seq LIMIT ?) AS found
-LEFT JOIN replicas ON replicas.slot = found.slot`;
-
 /**
  * Walking over all rows, and once more over their keys, takes so long each, where that is not slower than the
  * least pace.
@@ -73,13 +52,13 @@ SELECT found.id, replicas.partition, found.last_seq, found.replies, found.checks
 FROM (SELECT * FROM reply_blocks WHERE id > ? ORDER BY id LIMIT ?) AS found
 LEFT JOIN replicas ON replicas.slot = found.slot`;
 
-const nextPhase = { rows: 'keys', keys: 'replies', replies: 'blocks', blocks: 'rows' } as const;
+const nextPhase = { rows: 'keys', keys: 'blocks', blocks: 'rows' } as const;
 type Phase = keyof typeof nextPhase;
 
 export class TableScrub {
   private readonly rowStatement;
   private readonly keyStatement;
-  private readonly replyStatement;
+  private readonly blockStatement;
   private readonly largestStatement;
   /** Proved so far, again and again. */
   rows = 0;
@@ -88,21 +67,18 @@ export class TableScrub {
   private phase: Phase = 'rows';
   private lastId = 0;
   private lastKey: [slot: number, key: Uint8Array] = [0, new Uint8Array(0)];
-  private lastReply: [slot: number, seq: number] = [0, 0];
 
-  constructor(private readonly database: Database.Database) {
+  constructor(database: Database.Database) {
     this.rowStatement = database.prepare<[number, number], RowColumns>(rowsSql).raw();
     this.keyStatement = database
       .prepare<[number, Uint8Array, number], [slot: number, key: Uint8Array, epoch: number]>(keysSql)
       .raw();
     this.largestStatement = database.prepare<[], number | null>('SELECT max(id) FROM rows').pluck();
-    this.replyStatement = database.prepare<[number, number, number], ReplyColumns>(repliesSql).raw();
+    this.blockStatement = database.prepare<[number, number], BlockColumns>(blocksSql).raw();
   }
 
   /** How many to look at in a second: a small table is not looked through again and again. */
   get rowsPerSecond(): number {
-    // There may be many of them where there are few rows.
-    if (this.phase === 'replies') return rowsPerSecondMax;
     const rows = this.largestStatement.get() ?? 0;
     return Math.min(rowsPerSecondMax, Math.max(rowsPerSecondMin, Math.ceil(rows / roundSeconds)));
   }
@@ -117,7 +93,7 @@ export class TableScrub {
       const most = rowsMax ?? this.rowsPerSecond;
       if (this.phase === 'rows') return this.stepRows(most);
       if (this.phase === 'keys') return this.stepKeys(most);
-      return this.phase === 'replies' ? this.stepReplies(most) : this.stepBlocks(Math.ceil(most / 10));
+      return this.stepBlocks(Math.ceil(most / 10));
     } catch (error) {
       if (!isCorrupt(error)) throw storageFailure('scrubbing the table', error);
       this.begin(nextPhase[this.phase]);
@@ -129,7 +105,6 @@ export class TableScrub {
     this.phase = phase;
     this.lastId = 0;
     this.lastKey = [0, new Uint8Array(0)];
-    this.lastReply = [0, 0];
   }
 
   private stepRows(rowsMax: number): Set<number | null> {
@@ -151,29 +126,13 @@ export class TableScrub {
     const rows = this.keyStatement.all(...this.lastKey, rowsMax);
     const last = rows.at(-1);
     if (last !== undefined) this.lastKey = [last[0], last[1]];
-    if (rows.length < rowsMax) this.begin('replies');
-    return new Set();
-  }
-
-  private stepReplies(rowsMax: number): Set<number | null> {
-    const corrupt = new Set<number | null>();
-    const rows = this.replyStatement.all(...this.lastReply, rowsMax);
-    for (const [partition, slot, seq, epoch, idempotencyKey, ...rest] of rows) {
-      const [kind, created, digest, logTime, checksum, seqByKey] = rest;
-      this.lastReply = [slot, seq];
-      if (partition === null) continue;
-      const reply = { idempotencyKey, epoch, seq, kind, created: created === 1, digest, logTime };
-      if (replyChecksum(partition, reply) !== checksum || seqByKey !== seq) corrupt.add(partition);
-    }
     if (rows.length < rowsMax) this.begin('blocks');
-    return corrupt;
+    return new Set();
   }
 
   private stepBlocks(blocksMax: number): Set<number | null> {
     const corrupt = new Set<number | null>();
-    const blocks = hasBlocks(this.database)
-      ? this.database.prepare<[number, number], BlockColumns>(blocksSql).raw().all(this.lastId, blocksMax)
-      : [];
+    const blocks = this.blockStatement.all(this.lastId, blocksMax);
     for (const [id, partition, lastSeq, replies, checksum] of blocks) {
       this.lastId = id;
       if (partition !== null && !isSoundBlock(partition, lastSeq, replies, checksum)) corrupt.add(partition);

@@ -15,7 +15,7 @@ const key = { kty: 'EC', crv: 'P-256', kid: 'k1', x: 'eA', y: 'eQ', alg: 'ES256'
 const spreadMs = 2_000;
 
 async function created(auth: string | null = 'enforce'): Promise<ModelCluster> {
-  const cluster = new ModelCluster('0.2.0');
+  const cluster = new ModelCluster();
   cluster.api.documents.set('/.well-known/openid-configuration', { issuer });
   cluster.api.documents.set('/openid/v1/jwks', { keys: [{ ...key, d: 'secret' }] });
   cluster.createCluster(auth === null ? {} : { clients: { auth } });

@@ -10,7 +10,7 @@ jest.setTimeout(120_000);
 
 /** Of this release, on a Kubernetes whose tokens can be checked. */
 function kubernetes(): ModelCluster {
-  const cluster = new ModelCluster('0.2.0');
+  const cluster = new ModelCluster();
   const issuer = 'https://kubernetes.example';
   cluster.api.documents.set('/.well-known/openid-configuration', { issuer });
   cluster.api.documents.set('/openid/v1/jwks', { keys: [{ kty: 'EC', kid: 'a' }] });

@@ -53,7 +53,7 @@ export class ModelCluster implements WorkerDependencies {
   private names = 0;
   private readonly versions: { at: number; version: number }[] = [];
 
-  constructor(private readonly release: '0.1.0' | '0.2.0' = '0.1.0') {
+  constructor() {
     this.api.listen(({ version }) => this.versions.push({ at: this.now, version }));
     this.workloads = new FakeWorkloads(this.api, this.time, {
       started: (pod, volume) => this.containerStarted(pod, volume),
@@ -292,7 +292,7 @@ export class ModelCluster implements WorkerDependencies {
     if (!pod.includes('-worker-')) return;
     const known = this.workers.get(pod);
     if (known === undefined) {
-      const worker = new FakeWorker(pod, this, this.release);
+      const worker = new FakeWorker(pod, this);
       this.workers.set(pod, worker);
       this.volumes.set(pod, volume);
       this.beat(worker);

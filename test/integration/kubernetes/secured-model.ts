@@ -8,7 +8,7 @@ export const kvorumApi = 'apis/kvorum.dev/v1alpha1';
 
 /** Returns an empty model whose API server publishes its token signing keys. */
 export function newModel(): ModelCluster {
-  const cluster = new ModelCluster('0.2.0');
+  const cluster = new ModelCluster();
   cluster.api.documents.set('/.well-known/openid-configuration', { issuer: 'https://kubernetes.example' });
   cluster.api.documents.set('/openid/v1/jwks', { keys: [{ kty: 'EC', kid: 'a' }] });
   return cluster;

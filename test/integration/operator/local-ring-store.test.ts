@@ -35,7 +35,7 @@ function recordOf(version: number): RingRecord {
     },
   ];
   const counts = { epochCounter: 5, partitionCount: 1, replicationFactor: 3 };
-  return { formatVersion: 1, clusterId: 'c', version, ...counts, members, partitions };
+  return { formatVersion: 2, clusterId: 'c', version, ...counts, members, partitions };
 }
 
 const notes = { life: 'l', epochsAbove: 0, homes: ['h'], stores: [] };

@@ -3,6 +3,14 @@ CREATE TABLE log (
   block BLOB NOT NULL
 ) STRICT;
 
+CREATE TABLE owner (
+  id INTEGER PRIMARY KEY CHECK (id = 1),
+  worker TEXT NOT NULL,
+  home TEXT NOT NULL,
+  changes INTEGER NOT NULL,
+  checksum INTEGER NOT NULL
+) STRICT;
+
 CREATE TABLE peer_runs (
   id TEXT NOT NULL,
   store_id TEXT NOT NULL,
@@ -25,6 +33,14 @@ CREATE TABLE replicas (
   -- Emptied because of damage, and not filled since.
   forgotten INTEGER NOT NULL,
   acks TEXT NOT NULL,
+  checksum INTEGER NOT NULL
+) STRICT;
+
+CREATE TABLE runs (
+  boot_count INTEGER PRIMARY KEY,
+  run_id TEXT NOT NULL,
+  -- Position of the store when the run began.
+  begun_at INTEGER NOT NULL,
   checksum INTEGER NOT NULL
 ) STRICT;
 

@@ -75,12 +75,6 @@ SELECT replicas.partition, CAST(rows.key AS TEXT) AS key, rows.epoch || '-' || r
 FROM replicas JOIN rows ON rows.slot = replicas.slot ORDER BY replicas.partition, rows.key;
 
 CREATE VIEW remembered_replies AS
-WITH all_replies (slot, idempotency_key, epoch, seq, kind, created, log_time) AS (
-  SELECT slot, idempotency_key, epoch, seq, kind, created, log_time FROM replies
-  UNION ALL
-  SELECT slot, value ->> 0, value ->> 1, value ->> 2, value ->> 3, value ->> 4, value ->> 6
-  FROM reply_blocks, json_each(replies)
-)
-SELECT partition, idempotency_key, epoch || '-' || seq AS version, kind, created,
-  datetime(log_time / 1000, 'unixepoch') AS log_time
-FROM replicas JOIN all_replies USING (slot) ORDER BY partition, seq;
+SELECT partition, value ->> 0 AS idempotency_key, (value ->> 1) || '-' || (value ->> 2) AS version,
+  value ->> 3 AS kind, value ->> 4 AS created, datetime((value ->> 6) / 1000, 'unixepoch') AS log_time
+FROM replicas JOIN reply_blocks USING (slot), json_each(replies) ORDER BY partition, value ->> 2;

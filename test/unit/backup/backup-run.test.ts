@@ -118,7 +118,7 @@ describe('who archives what', () => {
     for (const follower of report?.followers ?? []) follower.caughtUp = false;
     expect(candidatesFor(facts, 0, false)).toEqual([[], ['a']]);
     const primary = facts.workers.get('a');
-    if (primary !== undefined) primary.runId = 'earlier-release';
+    if (primary !== undefined) primary.runId = '';
     expect(candidatesFor(facts, 0, false).flat()).toEqual([]);
   });
 });

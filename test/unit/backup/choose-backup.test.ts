@@ -5,7 +5,7 @@ import type { LogMark } from '../../../core/backup/log-mark.js';
 import type { Manifest } from '../../../core/backup/manifest.js';
 import { timelinesOf } from '../../../core/backup/timelines.js';
 import { formatWanted, parseWanted } from '../../../core/backup/wanted-restore.js';
-import { newestFormat } from '../../../core/ring/ring-record.js';
+import { newestFormat } from '../../../core/ring/data-format.js';
 
 /** The contents of one timeline directory, by time in seconds. */
 interface Sketch {
@@ -29,7 +29,7 @@ function backupOf(timeline: string, second: number, changes: Partial<Manifest>):
 function chosen(target: Record<string, Sketch>, wanted: Partial<WantedInstant> = {}): string {
   const sketches = Object.entries(target);
   const backups = sketches.flatMap(
-    ([folder, { backups: good = [], partial = [], dataFormat = newestFormat }]) => [
+    ([folder, { backups: good = [], partial = [], dataFormat = newestFormat() }]) => [
       ...good.map((second) => backupOf(folder, second, { outcome: 'good', dataFormat })),
       ...partial.map((second) => backupOf(folder, second, { outcome: 'partial', dataFormat })),
     ],
@@ -93,9 +93,16 @@ describe('selection within one timeline', () => {
     expect(chosen(target, wanted)).toContain(expected);
   });
 
+  it('rejects a backup of data format 1 with the upgrade path', () => {
+    for (const wanted of [{}, { backup: '10' }])
+      expect(chosen({ 'shop/a': { backups: [10], dataFormat: 1 } }, wanted)).toContain(
+        'Restore it with release 0.2.0, run that release until the data format is 2, then upgrade.',
+      );
+  });
+
   it('refuses data of a newer release', () => {
     for (const wanted of [{}, { backup: '10' }])
-      expect(chosen({ 'shop/a': { backups: [10], dataFormat: newestFormat + 1 } }, wanted)).toContain(
+      expect(chosen({ 'shop/a': { backups: [10], dataFormat: newestFormat() + 1 } }, wanted)).toContain(
         'release 9',
       );
   });

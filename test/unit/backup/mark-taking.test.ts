@@ -92,11 +92,11 @@ describe('a mark', () => {
 
   it('is refused in the end, with a reason', () => {
     const scene = new Scene();
-    scene.runId = 'run of an earlier release';
+    scene.runId = '';
     scene.marks.begin(0);
     let outcome = scene.marks.tick(0);
     for (let now = 0; outcome === 'waiting' && now < 120_000; now += 100) outcome = scene.marks.tick(now);
-    expect(outcome).toEqual({ refused: 'a is away, or runs an earlier release' });
+    expect(outcome).toEqual({ refused: 'a has not sent a heartbeat' });
   });
 });
 

@@ -3,7 +3,7 @@ import type { RestoreRequest, RestoreState } from '../../../core/backup/restore-
 import { RingFromBackup } from '../../../core/control/ring/ring-from-backup.js';
 import type { RestoreStep } from '../../../core/control/ring/ring-from-backup.js';
 import { clockValue } from '../../../core/ring/epoch-values.js';
-import { ringOf } from '../../../core/ring/ring-json.js';
+import { formatRing, parseRing } from '../../../core/ring/ring-json.js';
 import { breakRule, mendRules } from '../../../core/rules.js';
 import { Scene } from '../control/planner-scene.js';
 
@@ -80,7 +80,7 @@ describe('a store that is made from a backup', () => {
     const step = beginning.step();
     if (step.type !== 'create') throw new Error(step.awaited);
     const { record } = step;
-    expect(ringOf(JSON.parse(JSON.stringify(record)))).toMatchObject({
+    expect(parseRing(formatRing(record))).toMatchObject({
       partitionCount: 8,
       clusterId: 'test',
     });

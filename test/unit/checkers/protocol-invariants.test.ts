@@ -23,7 +23,7 @@ function record(epoch: number, attempt: number, primary = 'w1'): PartitionRecord
 function ring(version: number, ...partitions: PartitionRecord[]): RingRecord {
   const epochCounter = Math.max(...partitions.map(({ attempt }) => attempt));
   const shape = {
-    formatVersion: 1 as const,
+    formatVersion: 2 as const,
     clusterId: 'c',
     partitionCount: 1,
     replicationFactor: 3,

@@ -74,29 +74,15 @@ describe('two of three disks gone', () => {
     });
   });
 
-  it('until they have begun anew one cannot go back to a release that knows nothing of it', () => {
-    const { cluster } = withTwoDisksGone();
-    const rollbackTo = () => cluster.controllers.get('c1')?.status().rollbackTo;
-    cluster.run(20_000);
-    expect(rollbackTo()).toBe('0.1.0');
-    cluster.acceptedLoss = loss(cluster)?.code ?? '';
-    const isUnderWay = () => cluster.document?.partitions.some(({ epoch }) => epoch === 0) === true;
-    for (let waitedMs = 0; waitedMs < 10_000 && !isUnderWay(); waitedMs += 10) cluster.run(10);
-    cluster.run(10);
-    expect([isUnderWay(), rollbackTo()]).toEqual([true, '0.2.0']);
-    cluster.run(30_000);
-    expect([isUnderWay(), rollbackTo()]).toEqual([false, '0.1.0']);
-  });
-
   it('the code is void as soon as one of the disks is back', () => {
     const cluster = settledCluster(small);
-    const { storeId, replicas, ring } = cluster.worker('w1');
+    const { storeId, store, replicas, ring } = cluster.worker('w1');
     for (const id of lostWorkers) cluster.worker(id).kill();
     for (const id of lostWorkers) cluster.worker(id).start({ wiped: true });
     cluster.run(20_000);
     const code = loss(cluster)?.code ?? '';
     cluster.worker('w1').kill();
-    Object.assign(cluster.worker('w1'), { storeId, replicas, ring });
+    Object.assign(cluster.worker('w1'), { storeId, store, replicas, ring });
     cluster.worker('w1').start();
     cluster.run(100);
     cluster.acceptedLoss = code;

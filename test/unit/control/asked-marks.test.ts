@@ -7,7 +7,7 @@ it('a mark is begun after it was asked for, also where one is being taken', () =
   const controller = cluster.controllers.get('c1');
   const toldAt: number[] = [];
   const ask = () => controller?.takeMark(() => toldAt.push(cluster.now));
-  // The workers are of an earlier release, so it is refused after all its tries: that takes a while.
+  // Fake workers do not answer, so the mark fails after all of its retries, which takes a while.
   const begunAt = cluster.now;
   ask();
   cluster.runUntil(() => toldAt.length === 1, 120_000);

@@ -363,7 +363,10 @@ describe('a network that is cut', () => {
     cluster.run(6_000);
     const workers = cluster.controllers.get('c1')?.status().workers ?? [];
     expect(workers.find(({ id }) => id === 'w1')?.state).toBe('ready');
+    expectIntact(cluster);
     cluster.worker('w2').kill();
+    // A restarted store votes only if a controller, or every other voter, can check it.
+    cluster.heal();
     cluster.run(3_000);
     expectIntact(cluster);
   });

@@ -81,7 +81,7 @@ export class FakeCluster {
   }
 
   addWorker(id: string, zone = 'z'): FakeWorker {
-    const worker = new FakeWorker(id, this, this.options.release);
+    const worker = new FakeWorker(id, this, this.options.readsFormat);
     this.workers.set(id, worker);
     const port = 7_000 + this.workers.size;
     this.expected = [
@@ -149,7 +149,7 @@ export class FakeCluster {
       });
       return;
     }
-    if (report.type === 'heartbeat') return;
+    if (report.type === 'heartbeat' || report.type === 'store') return;
     const relay = [...this.workers.values()].find(
       (other) => this.open.has(`${name} ${other.id}`) && this.joined(other.id, worker.id),
     );

@@ -2,19 +2,21 @@
  * A worker as the controller sees one: simple enough to read at a glance, honest about fences, positions,
  * syncs and identities. Logs are lists of marks; a sync copies the leader's.
  */
-import type { ControlRequest, ReplicaReport, WorkerReport } from '../../../core/protocol/control-message.js';
+import type { ControlRequest, ControlRequestOf, ReplicaReport, WorkerReport } from '../../../core/protocol/control-message.js';
 import { decodeRing } from '../../../core/protocol/ring-payload.js';
+import { formatRunId, ownAbilities } from '../../../core/protocol/run-id.js';
+import { newestFormat, oldestFormat } from '../../../core/ring/data-format.js';
 import type { Identity, PartitionRecord, RingRecord } from '../../../core/ring/ring-record.js';
 import { commitQuorum, sameIdentity } from '../../../core/ring/ring-record.js';
-import { runIdOf } from './fake-cluster-options.js';
 import type { WorkerDependencies } from './fake-cluster.js';
 import { newFakeReplica } from './fake-replica.js';
 import type { FakeReplica, Lead } from './fake-replica.js';
+import { FakeStore } from './fake-store.js';
 
 export class FakeWorker {
   storeId: string;
   bootCount = 1;
-  runId: string;
+  runId = '';
   alive = true;
   leaving = false;
   /** How long it takes to bring the voters of a partition that it leads up to date. */
@@ -28,14 +30,21 @@ export class FakeWorker {
   private readonly heldEpochs = new Map<number, number>();
   private told = new Map<number, string>();
   private all = true;
+  store = new FakeStore(this);
 
   constructor(
     readonly id: string,
     readonly cluster: WorkerDependencies,
-    private release: '0.1.0' | '0.2.0' = '0.1.0',
+    private readsFormat = newestFormat(),
   ) {
     this.storeId = cluster.freshId();
-    this.runId = runIdOf(this.release, cluster.freshId());
+    this.beginRun();
+  }
+
+  private beginRun(): void {
+    const formats = this.readsFormat > oldestFormat ? [`format${this.readsFormat}` as const] : [];
+    this.runId = formatRunId(this.cluster.freshId(), '', [...ownAbilities, ...formats]);
+    this.store.open();
   }
 
   kill(): void {
@@ -43,16 +52,17 @@ export class FakeWorker {
     this.cluster.workerDied(this);
   }
 
-  start(options: { wiped?: boolean; release?: '0.1.0' | '0.2.0' } = {}): void {
-    this.release = options.release ?? this.release;
+  start(options: { wiped?: boolean; readsFormat?: number } = {}): void {
+    this.readsFormat = options.readsFormat ?? this.readsFormat;
     if (options.wiped === true) {
       this.storeId = this.cluster.freshId();
       this.replicas = new Map();
       this.ring = null;
+      this.store = new FakeStore(this);
       this.bootCount = 0;
     }
     this.bootCount += 1;
-    this.runId = runIdOf(this.release, this.cluster.freshId());
+    this.beginRun();
     this.alive = true;
     this.leaving = false;
     this.leads.clear();
@@ -117,12 +127,18 @@ export class FakeWorker {
       case 'resumeWrites':
         for (const { partition } of request.items) this.heldEpochs.delete(partition);
         return;
-      // It says nothing of its store, as earlier releases do, and so it is given no orders.
       case 'compared':
-      case 'giveUp':
       case 'believe':
-      case 'deletePutAside':
+        this.store.receive(request);
+        return this.heartbeat();
+      case 'giveUp':
+        if (!this.store.isTarget(request)) return;
+        this.kill();
+        return this.start({ wiped: true });
       case 'remove':
+        return this.store.isTarget(request) ? this.remove(request) : undefined;
+      // Not modeled: quarantined files, the access policy and backups.
+      case 'deletePutAside':
       case 'access':
       case 'mark':
       case 'longHold':
@@ -130,7 +146,6 @@ export class FakeWorker {
       case 'backup':
       case 'log':
       case 'keyRestore':
-        throw new Error(`${request.type}: an earlier release cannot read this`);
       case 'relay':
         return;
       case 'probe':
@@ -170,16 +185,15 @@ export class FakeWorker {
   }
 
   private takeRing(ring: RingRecord): void {
-    if (ring.formatVersion > 1 && this.release === '0.1.0') return;
+    if (ring.formatVersion > this.readsFormat) return;
     if (this.ring !== null && this.ring.version >= ring.version) return;
     this.ring = ring;
     this.heldEpochs.clear();
-    for (const [partition, replica] of this.replicas) {
-      const record = ring.partitions[partition];
-      if (record === undefined || record.epoch < replica.promisedEpoch || record.epoch === 0) continue;
-      const named = [...record.voters, ...record.learners].some((identity) => sameIdentity(identity, this));
-      if (!named) this.replicas.delete(partition);
-    }
+  }
+
+  private remove({ items }: ControlRequestOf<'remove'>): void {
+    for (const { partition, epoch } of items)
+      if (this.replica(partition).promisedEpoch <= epoch) this.replicas.delete(partition);
   }
 
   private fence(controller: string, request: ControlRequest & { type: 'fence' }): void {
@@ -202,14 +216,16 @@ export class FakeWorker {
     }
     const { runId } = this;
     const grants = request.partitions.map((partition) => this.replica(partition).grantUntil);
-    this.cluster.after(Math.max(1, Math.max(...grants) - this.cluster.now), () => {
+    const answer = (): void => {
       if (!this.alive || this.runId !== runId) return;
+      if (!this.store.mayVote) return this.cluster.after(50, answer);
       const items = request.partitions.map((partition) => {
         const { promisedEpoch, syncedEpoch, log, commitSeq } = this.replica(partition);
         return { partition, promisedEpoch, syncedEpoch, lastSeq: log.length, commitSeq, acks: [] };
       });
       this.tell(controller, { ...head, refused: '', items });
-    });
+    };
+    this.cluster.after(Math.max(1, Math.max(...grants) - this.cluster.now), answer);
   }
 
   private lead(controller: string, request: ControlRequest & { type: 'lead' }): void {
@@ -335,7 +351,11 @@ export class FakeWorker {
       leaving,
       diskFull,
     };
-    for (const controller of this.cluster.controllers.keys()) this.tell(controller, report);
+    const storeReport = this.store.takeReport(full);
+    for (const controller of this.cluster.controllers.keys()) {
+      if (storeReport !== null) this.tell(controller, storeReport);
+      this.tell(controller, report);
+    }
   }
 
   private report(partition: number): ReplicaReport {

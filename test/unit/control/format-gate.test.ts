@@ -1,10 +1,15 @@
-import { afterEach, describe, expect, it } from '@jest/globals';
+import { afterEach, beforeEach, describe, expect, it } from '@jest/globals';
+import { addTestFormat, newestFormat, releaseOfFormat, requireDataFormat } from '../../../core/ring/data-format.js';
 import { breakRule, mendRules } from '../../../core/rules.js';
 import { expectFull, expectIntact, holders, settledCluster } from './expectations.js';
 import type { FakeCluster } from './fake-cluster.js';
 
 const dayMs = 60_000;
-const small = { workers: 4, partitionCount: 8, replicationFactor: 3, limits: { rollbackWindowMs: dayMs } };
+const current = newestFormat();
+const next = current + 1;
+const [currentRelease, nextRelease] = [releaseOfFormat(current), '99.0.0'];
+const limits = { rollbackWindowMs: dayMs };
+const small = { workers: 4, partitionCount: 8, replicationFactor: 3, limits, readsFormat: current };
 
 function formatOf(cluster: FakeCluster): number {
   return cluster.document?.formatVersion ?? 0;
@@ -17,17 +22,32 @@ function rollbackTo(cluster: FakeCluster): unknown {
 function upgrade(cluster: FakeCluster, ids: readonly string[]): void {
   for (const id of ids) {
     cluster.worker(id).kill();
-    cluster.worker(id).start({ release: '0.2.0' });
+    cluster.worker(id).start({ readsFormat: next });
     expectFull(cluster);
   }
 }
 
-afterEach(() => mendRules());
+let removeTestFormat: () => void;
+
+beforeEach(() => {
+  removeTestFormat = addTestFormat(nextRelease);
+});
+afterEach(() => {
+  removeTestFormat();
+  mendRules();
+});
 
 describe('a new format of data', () => {
   it('is what a new cluster begins with', () => {
-    const cluster = settledCluster({ ...small, release: '0.2.0' });
-    expect([formatOf(cluster), rollbackTo(cluster)]).toEqual([2, '0.2.0']);
+    const cluster = settledCluster({ ...small, readsFormat: next });
+    expect([formatOf(cluster), rollbackTo(cluster)]).toEqual([next, nextRelease]);
+  });
+
+  it('is required by requests that write it', () => {
+    expect(() => requireDataFormat({ formatVersion: current }, next)).toThrow(
+      expect.objectContaining({ code: 'not-enabled' }),
+    );
+    expect(() => requireDataFormat({ formatVersion: next }, next)).not.toThrow();
   });
 
   it('waits after an upgrade until the time for going back is over', () => {
@@ -36,9 +56,9 @@ describe('a new format of data', () => {
     cluster.run(2 * dayMs);
     upgrade(cluster, ['w3']);
     cluster.run(0.8 * dayMs);
-    expect([formatOf(cluster), rollbackTo(cluster)]).toEqual([1, '0.1.0']);
+    expect([formatOf(cluster), rollbackTo(cluster)]).toEqual([current, currentRelease]);
     cluster.run(0.4 * dayMs);
-    expect([formatOf(cluster), rollbackTo(cluster)]).toEqual([2, '0.2.0']);
+    expect([formatOf(cluster), rollbackTo(cluster)]).toEqual([next, nextRelease]);
     expectIntact(cluster);
   });
 
@@ -50,11 +70,11 @@ describe('a new format of data', () => {
     upgrade(cluster, ['w0', 'w1', 'w2', 'w3']);
     cluster.worker('w3').kill();
     cluster.run(2 * dayMs);
-    expect(formatOf(cluster)).toBe(1);
-    cluster.worker('w3').start({ release: '0.1.0' });
+    expect(formatOf(cluster)).toBe(current);
+    cluster.worker('w3').start({ readsFormat: current });
     expectFull(cluster);
     expectIntact(cluster);
-    expect(formatOf(cluster)).toBe(1);
+    expect(formatOf(cluster)).toBe(current);
   });
 
   it('would otherwise leave replicas at workers that cannot follow', () => {
@@ -63,9 +83,9 @@ describe('a new format of data', () => {
   });
 
   it('keeps partitions from a worker of the earlier release that comes with an empty disk', () => {
-    const cluster = settledCluster({ ...small, release: '0.2.0' });
+    const cluster = settledCluster({ ...small, readsFormat: next });
     cluster.worker('w3').kill();
-    cluster.worker('w3').start({ release: '0.1.0', wiped: true });
+    cluster.worker('w3').start({ readsFormat: current, wiped: true });
     cluster.run(30_000);
     expect(holders(cluster, 'w3')).toBe(0);
     expectFull(cluster);
@@ -74,9 +94,9 @@ describe('a new format of data', () => {
 
   it('would otherwise send it copies for ever', () => {
     breakRule('partitions-go-to-able-workers');
-    const cluster = settledCluster({ ...small, release: '0.2.0' });
+    const cluster = settledCluster({ ...small, readsFormat: next });
     cluster.worker('w3').kill();
-    cluster.worker('w3').start({ release: '0.1.0', wiped: true });
+    cluster.worker('w3').start({ readsFormat: current, wiped: true });
     cluster.run(30_000);
     expect(cluster.document?.partitions.some((record) => names(record, 'w3'))).toBe(true);
   });

@@ -61,7 +61,7 @@ describe('stores that were put aside', () => {
       (scene) => Object.assign(scene.facts('b').replicas.get(0) ?? {}, { syncedEpoch: 4 }),
     ],
   ])('stay while %s', (_why, change) => {
-    expect(ordersFor(change)).toEqual([]);
+    expect(ordersFor(change).filter(({ worker }) => worker === 'c')).toEqual([]);
   });
 
   it('stay while there is room', () => {

@@ -47,6 +47,7 @@ export class Scene {
         complete: true,
         compared: true,
       });
+      facts.store = confirmedStore(facts);
       heard(facts, null, now);
       facts.peersAt = now;
       if (facts.id !== 'd') facts.replicas.set(0, report(facts.id === 'a'));
@@ -91,7 +92,7 @@ export class Scene {
 
   view(): PlanView {
     const record: RingRecord = {
-      formatVersion: 1,
+      formatVersion: 2,
       clusterId: 'cluster',
       version: 9,
       epochCounter: 20,
@@ -127,6 +128,11 @@ export class Scene {
       publishedVersion: this.publishedVersion,
     };
   }
+}
+
+function confirmedStore({ storeId, bootCount, runId }: WorkerFacts): WorkerFacts['store'] {
+  const state = { home: '', position: 0, runs: [], votes: true, doubt: '', hasDiskPressure: false };
+  return { report: { type: 'store', storeId, bootCount, runId, ...state, putAside: [] }, heardAt: now };
 }
 
 export function report(serving: boolean): ReplicaReport {

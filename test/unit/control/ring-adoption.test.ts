@@ -25,7 +25,7 @@ function ring(
     learners: [],
   }));
   return {
-    formatVersion: 1,
+    formatVersion: 2,
     clusterId: 'cluster',
     version: 20,
     epochCounter: 9,

@@ -17,7 +17,6 @@ class Primary {
   /** `applyDelayMs`: so long the table shows what was deleted. */
   constructor(applyDelayMs = 1) {
     this.a = new ScriptedWorker({}, { applyDelayMs });
-    this.a.formatVersion = 2;
     this.a.serve(2);
     this.keeper = this.newKeeper();
   }

@@ -166,7 +166,7 @@ function statusOf({ state = 'ready', primaries = 1 }: WorkerSketch, ordinal: num
 function ringOfHolders(workers: readonly WorkerSketch[], replicationFactor = 3): RingRecord {
   const ids = workers.flatMap(({ holds = true }, ordinal) => (holds ? [`kv-worker-${ordinal}`] : []));
   return {
-    formatVersion: 1,
+    formatVersion: 2,
     clusterId: 'default/kv',
     version: 7,
     epochCounter: 7,

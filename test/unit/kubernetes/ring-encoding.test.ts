@@ -32,7 +32,7 @@ function largeRing(partitionCount: number, workerCount: number): RingRecord {
     },
   ]);
   return {
-    formatVersion: 1,
+    formatVersion: 2,
     clusterId: 'a-namespace/a-cluster-with-a-long-name',
     version: 123_456,
     epochCounter: 2 ** 33,
@@ -87,7 +87,7 @@ describe('ring in a ConfigMap', () => {
       'an epoch that is none',
       { data: { 'ring.json': good.replace('"attempt":8589934592', '"attempt":-1') } },
     ],
-    ['another format', { data: { 'ring.json': good.replace('"formatVersion":1', '"formatVersion":4') } }],
+    ['another format', { data: { 'ring.json': good.replace('"formatVersion":3', '"formatVersion":4') } }],
     ['a field that would be lost', { data: { 'ring.json': good.replace('{', '{"more":1,') } }],
     ['bytes that are not packed', { binaryData: { 'ring.json.gz': 'AAAA' } }],
   ])('is refused: %s', (_name, contents) => {

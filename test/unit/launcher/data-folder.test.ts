@@ -5,6 +5,7 @@ import path from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from '@jest/globals';
 import { checkRestore, DataFolder, noteRestore } from '../../../launcher/data-folder.js';
 import type { Wanted } from '../../../launcher/data-folder.js';
+import { directoryDigests } from '../../support/directory-digests.js';
 
 const nothingSaid: Wanted = { workers: null, partitions: null, replicationFactor: null };
 let folder = '';
@@ -77,7 +78,7 @@ describe('a data folder', () => {
     const { clusterId } = opened({ partitions: 8 });
     makeWorkers(3);
     mkdirSync(path.join(folder, 'controller'));
-    const ring = { formatVersion: 1, clusterId, partitionCount: 8, replicationFactor: 3 };
+    const ring = { formatVersion: 3, clusterId, partitionCount: 8, replicationFactor: 3 };
     writeFileSync(path.join(folder, 'controller', 'ring.json'), JSON.stringify({ ring }));
     const note = path.join(folder, 'cluster.json');
     if (left === null) rmSync(note);
@@ -89,5 +90,25 @@ describe('a data folder', () => {
   it('that nothing is known of is left alone', () => {
     writeFileSync(path.join(folder, 'cluster.json'), '');
     expect(() => opened()).toThrow('cluster.json is damaged: put it back, or choose another folder');
+  });
+
+  it('keeps a replication factor above the default if only the ring records it', () => {
+    makeWorkers(5);
+    mkdirSync(path.join(folder, 'controller'));
+    const ring = { formatVersion: 3, clusterId: 'c', partitionCount: 8, replicationFactor: 5 };
+    writeFileSync(path.join(folder, 'controller', 'ring.json'), JSON.stringify({ ring }));
+    expect(opened()).toMatchObject({ replicationFactor: 5, replicationFactorChosen: true });
+  });
+
+  it.each([
+    ['cluster.json', { formatVersion: 1, clusterId: 'c', partitions: 256, replicationFactor: 2 }],
+    ['controller/ring.json', { ring: { formatVersion: 1 } }],
+    ['controller/ring.json', { ring: { formatVersion: 2 } }],
+  ])('is rejected unchanged if %s predates data format 2: %j', (name, content) => {
+    mkdirSync(path.join(folder, 'controller'));
+    writeFileSync(path.join(folder, name), JSON.stringify(content));
+    const before = directoryDigests(folder);
+    expect(() => opened()).toThrow(new RegExp(`${name} predates data format 2.*Run release 0.2.0`));
+    expect(directoryDigests(folder)).toEqual(before);
   });
 });

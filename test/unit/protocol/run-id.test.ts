@@ -1,12 +1,21 @@
 import { describe, expect, it } from '@jest/globals';
+import { newestFormat } from '../../../core/ring/data-format.js';
 import { breakRule, mendRules } from '../../../core/rules.js';
 import { formatRunId, homeOfRun, isAble, isSameHome, ownAbilities } from '../../../core/protocol/run-id.js';
 
 describe('the id of a run', () => {
   it('tells home and abilities', () => {
-    const runId = formatRunId('3f9c', 'd7c1-77', ['orders']);
-    expect(runId).toBe('3f9c.@d7c1-77.orders');
-    expect([homeOfRun(runId), isAble(runId, 'orders')]).toEqual(['d7c1-77', true]);
+    const runId = formatRunId('3f9c', 'd7c1-77', ['cfg']);
+    expect(runId).toBe('3f9c.@d7c1-77.orders.format2.ask.backup.acl.cfg');
+    expect([homeOfRun(runId), isAble(runId, 'cfg')]).toEqual(['d7c1-77', true]);
+  });
+
+  it('always advertises the capabilities that release 0.2.0 checks', () => {
+    expect(formatRunId('3f9c', '', [])).toBe('3f9c.orders.format2.ask.backup.acl');
+  });
+
+  it('advertises the latest data format', () => {
+    expect(isAble(formatRunId('3f9c', '', ownAbilities), `format${newestFormat()}`)).toBe(true);
   });
 
   it('fits its wire field with the longest home and all capabilities', () => {
@@ -15,8 +24,8 @@ describe('the id of a run', () => {
     expect(ownAbilities.filter((ability) => !isAble(runId, ability))).toEqual([]);
   });
 
-  it.each(['', '3f9c', 'orders'])('of a program that knows nothing of them (%j) tells neither', (runId) => {
-    expect([homeOfRun(runId), isAble(runId, 'orders')]).toEqual(['', false]);
+  it.each(['', '3f9c', 'cfg'])('of a program that knows nothing of them (%j) tells neither', (runId) => {
+    expect([homeOfRun(runId), isAble(runId, 'cfg')]).toEqual(['', false]);
   });
 
   it('keeps two homes apart, and takes in who names none', () => {

@@ -10,7 +10,7 @@ afterEach(mendRules);
 const copy = (version: number): AccessCopy => ({ version, hash: 'good', body: Uint8Array.of(version % 256) });
 
 /** A worker whose disk the test answers, and what its gate was told. */
-function started(found: AccessCopy | null, peerRunId = 'run.orders.acl') {
+function started(found: AccessCopy | null) {
   const adopted: number[] = [];
   const disk: (() => void)[] = [];
   const access: AccessKeeper = {
@@ -18,7 +18,7 @@ function started(found: AccessCopy | null, peerRunId = 'run.orders.acl') {
     keep: ({ hash }, done) => disk.push(() => done(hash === 'good')),
     adopt: ({ version }) => adopted.push(version),
   };
-  const a = new ScriptedWorker({}, {}, { access, peerRunId });
+  const a = new ScriptedWorker({}, {}, { access });
   const fromController = (version: number, hash = 'good') => {
     a.worker.controllerRequest('c', { type: 'access', ...copy(version), hash });
     for (const answer of disk.splice(0)) answer();
@@ -92,11 +92,10 @@ describe('what lay on its disk', () => {
     expect(adopted).toEqual([6]);
   });
 
-  it('counts where the controller or peers of an earlier release know of no newer one', () => {
+  it('counts if the controller has no newer one', () => {
     const controlled = started(copy(5));
     controlled.fromController(5);
     expect(controlled.adopted).toEqual([5]);
-    expect(started(copy(5), 'run').adopted).toEqual([5]);
   });
 });
 

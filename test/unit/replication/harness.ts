@@ -19,6 +19,7 @@ import type { ReadRight } from '../../../core/replication/primary/read-lease.js'
 import type { DiskSpace } from '../../../core/replication/state/disk-pressure.js';
 import type { Replica } from '../../../core/replication/state/replica.js';
 import { encodeRing } from '../../../core/protocol/ring-payload.js';
+import { oldestFormat } from '../../../core/ring/data-format.js';
 import type { PartitionRecord, RingRecord, WorkerId } from '../../../core/ring/ring-record.js';
 import { checksum } from '../../../node/storage/checksum.js';
 import type { AccessKeeper, RememberedReply, Table } from '../../../node/ports.js';
@@ -48,8 +49,6 @@ export interface ScriptedOptions {
   isCompared?: boolean;
   reads?: ReadRight;
   access?: AccessKeeper;
-  /** Of the peers that are there from the beginning. */
-  peerRunId?: string;
 }
 
 export class ScriptedWorker {
@@ -88,13 +87,11 @@ export class ScriptedWorker {
   private readonly log: { commands: LogCommand[]; done: (results: LogResult[]) => void }[] = [];
   private deferred: (() => void)[] = [];
   private ringVersion = 0;
-  /** That the ring allows. */
-  formatVersion: RingRecord['formatVersion'] = 1;
 
   constructor(
     recovered: Partial<RecoveredReplica> = {},
     limits: Partial<Limits> = {},
-    { isCompared = true, reads = 'lease', access, peerRunId = 'run' }: ScriptedOptions = {},
+    { isCompared = true, reads = 'lease', access }: ScriptedOptions = {},
   ) {
     this.worker = new Worker({
       reads,
@@ -149,7 +146,7 @@ export class ScriptedWorker {
     this.worker.start();
     if (isCompared) this.compared('');
     for (const { id, storeId } of voters.slice(1)) {
-      this.worker.peerConnected({ id, storeId, bootCount: 1, runId: peerRunId });
+      this.worker.peerConnected({ id, storeId, bootCount: 1, runId: 'run' });
     }
     this.settle();
   }
@@ -379,7 +376,7 @@ export class ScriptedWorker {
     const primary = { id: 'a', storeId: 'store-a', bootCount: 1 };
     const record: PartitionRecord = { attempt: changed.epoch, primary, voters, learners: [], ...changed };
     const ring: RingRecord = {
-      formatVersion: this.formatVersion,
+      formatVersion: oldestFormat,
       clusterId: 'test',
       version: this.ringVersion,
       epochCounter: 100,

@@ -51,7 +51,7 @@ describe('heartbeats of a worker at rest', () => {
 
   it('tell of the store again when everything is asked for: the first word may have been lost', () => {
     const a = new ScriptedWorker();
-    a.worker.controllerConnected('controller', formatRunId('run', '', ['orders']));
+    a.worker.controllerConnected('controller', formatRunId('run', '', []));
     a.pass(4 * heartbeatMs);
     const told = () => a.storeReports.length;
     const before = told();

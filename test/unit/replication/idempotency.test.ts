@@ -27,14 +27,13 @@ class Primary extends ScriptedWorker {
 
   constructor() {
     super();
-    this.formatVersion = 2;
     this.connect('b', 'current');
     this.connect('c', 'current');
     this.serve(epoch);
   }
 
   connect(id: string, release: 'current' | 'previous'): void {
-    const abilities = release === 'current' ? ownAbilities : (['format2'] as const);
+    const abilities = release === 'current' ? ownAbilities : [];
     const bootCount = (this.bootCount += 1);
     const runId = formatRunId(`run${bootCount}`, '', abilities);
     const storeId = `store-${id}`;
@@ -109,6 +108,7 @@ describe('during a rolling upgrade', () => {
   it('writes records that an older worker can read, even while that worker is down', () => {
     const primary = new Primary();
     primary.connect('c', 'previous');
+    primary.from('c', primary.ackMessage(epoch, 0));
     primary.worker.peerDisconnected('c');
     expect(primary.submit(operation, operation)).toEqual(['applied', 'replayed']);
     expect(primary.lastRecord).toMatchObject(unscoped);

@@ -8,20 +8,16 @@ function run(storeId: string, bootCount: number) {
 }
 
 describe('a worker that comes back with a store of before', () => {
-  it('is told from one that came back with a new store, and not believed if it is older', () => {
+  it('is sent the latest run in which that store voted, even after another store has connected', () => {
     const a = new ScriptedWorker();
     a.serve(2);
     a.worker.peerConnected(run('store-b', 5));
+    a.from('b', a.ackMessage(2, 0));
     a.worker.peerConnected(run('fresh', 1));
     a.sent.length = 0;
     a.worker.peerConnected(run('store-b', 4));
     const remembered = { type: 'remembered', storeId: 'store-b', bootCount: 5, runId: 'store-b 5' };
     expect(a.take('b', 'remembered')).toEqual([remembered]);
-    const outcome = a.write('key');
-    a.settle();
-    a.from('b', a.ackMessage(2, 1, 99));
-    a.settle();
-    expect(outcome).toEqual([]);
   });
 
   it('is believed if it is newer than any run of that store', () => {

@@ -19,7 +19,6 @@ class Queue {
   private epoch = 0;
 
   constructor() {
-    this.a.formatVersion = 2;
     this.lead();
   }
 

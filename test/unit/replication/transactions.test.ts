@@ -110,7 +110,6 @@ it('a full disk keeps no key from ending, or from getting more time', () => {
 
 it.each(['log', 'table'])('limits concurrent transactions that read a large value from the %s', (source) => {
   const a = new ScriptedWorker();
-  a.formatVersion = 2;
   a.serve(2);
   const commit = () => {
     a.settle();

@@ -1,13 +1,13 @@
 /** The ring record as text: what is written reads back equal, what is damaged is refused. */
-import { afterEach, describe, expect, it } from '@jest/globals';
+import { describe, expect, it } from '@jest/globals';
 import fc from 'fast-check';
-import { formatRing, parseRing, RingJsonError } from '../../../core/ring/ring-json.js';
+import { decodeRing, encodeRing } from '../../../core/protocol/ring-payload.js';
+import { addTestFormat, newestFormat } from '../../../core/ring/data-format.js';
+import { formatRing, ObsoleteRingError, parseRing, ringDocument, RingJsonError } from '../../../core/ring/ring-json.js';
 import type { RingRecord } from '../../../core/ring/ring-record.js';
-import { breakRule, mendRules } from '../../../core/rules.js';
-import { firstReleaseOnRecord } from '../../support/first-release.js';
 
 const record: RingRecord = {
-  formatVersion: 1,
+  formatVersion: 2,
   clusterId: 'c1',
   version: 9,
   epochCounter: 40,
@@ -30,7 +30,7 @@ const record: RingRecord = {
 };
 
 function changed(change: (copy: Record<string, unknown> & RingRecord) => void): string {
-  const copy = structuredClone(record) as Record<string, unknown> & RingRecord;
+  const copy = structuredClone(ringDocument(record)) as Record<string, unknown> & RingRecord;
   change(copy);
   return JSON.stringify(copy);
 }
@@ -40,8 +40,6 @@ function partitionOf(copy: RingRecord, index = 0) {
   if (found === undefined) throw new Error('no such partition');
   return found;
 }
-
-afterEach(mendRules);
 
 describe('the ring as JSON', () => {
   it('reads back what was written', () => {
@@ -54,30 +52,45 @@ describe('the ring as JSON', () => {
     expect(parseRing(text).partitions[0]?.learners).toContainEqual({ id: 'b', storeId: 'new' });
   });
 
-  it('is refused by release 0.1.0 just while a loss was accepted that it knows nothing of', () => {
-    expect(firstReleaseOnRecord(formatRing(record))).toBe('goes on');
+  it('stores data format 2 as document format 3, as release 0.2.0 does', () => {
+    expect(JSON.parse(formatRing(record))).toEqual({ ...record, formatVersion: 3 });
+  });
+
+  it('preserves an accepted data loss', () => {
     const accepted = structuredClone(record);
     const left = { id: 'a', storeId: 's' };
     const primary = { id: 'a', storeId: '0a1b-2c3d', bootCount: 0 };
     accepted.partitions[0] = { epoch: 0, attempt: 40, primary, voters: [left], learners: [] };
-    expect(firstReleaseOnRecord(formatRing(accepted))).toBe('refuses');
     expect(parseRing(formatRing(accepted))).toEqual(accepted);
-    breakRule('misread-ring-is-refused');
-    expect(() => firstReleaseOnRecord(formatRing(accepted))).toThrow('as if nothing were in it');
   });
 
-  it('is refused by release 0.1.0 once workers write what that one cannot read', () => {
-    const newer: RingRecord = { ...record, formatVersion: 2 };
-    expect(firstReleaseOnRecord(formatRing(newer))).toBe('refuses');
-    expect(parseRing(formatRing(newer))).toEqual(newer);
+  it.each([1, 2])('rejects document format %d with the upgrade path', (formatVersion) => {
+    const parse = () => parseRing(JSON.stringify({ ...record, formatVersion }));
+    expect(parse).toThrow(ObsoleteRingError);
+    expect(parse).toThrow('Run release 0.2.0 until the data format is 2');
+  });
+
+  it('rejects a peer’s ring of data format 1 with the upgrade path', () => {
+    expect(() => decodeRing(encodeRing({ ...record, formatVersion: 1 }))).toThrow('Run release 0.2.0');
+  });
+
+  it('is rejected by a release that lacks its data format', () => {
+    const removeTestFormat = addTestFormat('99.0.0');
+    const newer = { ...record, formatVersion: newestFormat() };
+    try {
+      expect(parseRing(formatRing(newer))).toEqual(newer);
+    } finally {
+      removeTestFormat();
+    }
+    expect(() => parseRing(formatRing(newer))).toThrow('a newer release wrote it');
   });
 
   it('says what is wrong and where', () => {
     const cases: [string, string | RegExp][] = [
       ['', 'the ring record is not JSON'],
       ['[]', 'ring is not an object'],
-      [changed((copy) => Object.assign(copy, { formatVersion: 4, more: 1 })), /newer release wrote it/],
-      [changed((copy) => Object.assign(copy, { formatVersion: 0 })), 'formatVersion is not 1, 2 or 3'],
+      [changed((copy) => Object.assign(copy, { formatVersion: newestFormat() + 2, more: 1 })), /newer release wrote it/],
+      [changed((copy) => Object.assign(copy, { formatVersion: 0 })), 'formatVersion is not a positive integer'],
       [changed((copy) => Object.assign(copy, { more: 1 })), 'ring has an unknown more'],
       [changed((copy) => Reflect.deleteProperty(copy, 'members')), 'ring lacks members'],
       [changed((copy) => (copy.version = -1)), /^version is not a whole number/],
@@ -109,7 +122,7 @@ describe('the ring as JSON', () => {
     const paths = fc.constantFrom(...Object.keys(record), 'partitions.0', 'members.a', 'partitions.0.voters');
     fc.assert(
       fc.property(paths, fc.jsonValue(), (path, value) => {
-        const copy = structuredClone(record) as unknown as Record<string, unknown>;
+        const copy = structuredClone(ringDocument(record)) as unknown as Record<string, unknown>;
         const names = path.split('.');
         const last = names.pop() ?? '';
         let place = copy;

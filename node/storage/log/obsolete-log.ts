@@ -1,0 +1,89 @@
+/** Detects a log that predates the oldest supported data format, without modifying any of its files. */
+import { closeSync, copyFileSync, existsSync, linkSync, mkdtempSync, openSync, readSync, rmSync } from 'node:fs';
+import path from 'node:path';
+import Database from 'better-sqlite3';
+import { formatOfPayload } from '../../../core/protocol/ring-payload.js';
+import { obsoleteFormatMessage, oldestFormat } from '../../../core/ring/data-format.js';
+import { applicationIds } from '../schema-migration.js';
+import { ForeignStore, StoreLostData, isCorrupt, openingError } from '../storage-error.js';
+import { storeRow } from './log-columns.js';
+import type { StoreColumns } from './log-columns.js';
+
+/** The schema of a log that has stored a ring of the oldest supported format. */
+const oldestSchema = 4;
+/** The offset of `user_version` in the header of a SQLite file. */
+const userVersionOffset = 60;
+
+/**
+ * Rejects an open log that predates the oldest supported data format.
+ *
+ * @param name - The file name for the error message.
+ * @throws ForeignStore with the upgrade path
+ */
+export function rejectObsoleteLog(database: Database.Database, name = database.name): void {
+  if (isObsolete(database)) throw new ForeignStore(obsoleteFormatMessage(name));
+}
+
+function isObsolete(database: Database.Database): boolean {
+  if (database.pragma('application_id', { simple: true }) !== applicationIds.log) return false;
+  const schema = database.pragma('user_version', { simple: true }) as number;
+  if (schema > oldestSchema) return false;
+  if (schema < oldestSchema - 1) return true;
+  const sql = `SELECT store_id, cluster_id, boot_count, lease_ms, ended_cleanly, ring_version, ring, checksum
+    FROM store`;
+  const columns = database.prepare<[], StoreColumns>(sql).raw().get();
+  if (schema === oldestSchema) {
+    const ring = columns === undefined ? null : storeRow(columns, database.name).ring;
+    return ring !== null && formatOfPayload(ring) < oldestFormat;
+  }
+  // Release 0.2.0 leaves a new or restored log at the preceding schema until it stores its first ring.
+  const hasOwner = database.prepare("SELECT 1 FROM sqlite_schema WHERE name = 'owner'").get() !== undefined;
+  return !hasOwner || (columns?.[6] ?? null) !== null;
+}
+
+/**
+ * Rejects a log file that predates the oldest supported data format. Call it before the file is opened: even a
+ * read-only connection rewrites the WAL index, and a writable one checkpoints the WAL when it closes. The file
+ * is therefore inspected through links in a temporary directory. Missing and corrupt files are not rejected.
+ *
+ * @throws ForeignStore with the upgrade path
+ * @throws StorageFailure if the file cannot be read
+ */
+export function rejectObsoleteLogFile(file: string): void {
+  // The header may lag behind the WAL, but the schema never decreases.
+  if (!existsSync(file) || schemaInHeader(file) >= oldestSchema) return;
+  const scratch = mkdtempSync(`${file}.inspect-`);
+  let database: Database.Database | undefined;
+  try {
+    const alias = path.join(scratch, 'log.db');
+    linkOrCopy(file, alias);
+    if (existsSync(`${file}-wal`)) linkOrCopy(`${file}-wal`, `${alias}-wal`);
+    database = new Database(alias, { readonly: true });
+    rejectObsoleteLog(database, file);
+  } catch (error) {
+    if (!isCorrupt(error) && !(error instanceof StoreLostData)) throw openingError('the log', error);
+  } finally {
+    database?.close();
+    rmSync(scratch, { recursive: true, force: true });
+  }
+}
+
+function schemaInHeader(file: string): number {
+  const field = Buffer.alloc(4);
+  const descriptor = openSync(file, 'r');
+  try {
+    readSync(descriptor, field, 0, field.length, userVersionOffset);
+  } finally {
+    closeSync(descriptor);
+  }
+  return field.readUInt32BE();
+}
+
+function linkOrCopy(source: string, target: string): void {
+  try {
+    linkSync(source, target);
+  } catch {
+    // Some file systems have no hard links.
+    copyFileSync(source, target);
+  }
+}

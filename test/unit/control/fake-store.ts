@@ -1,0 +1,49 @@
+/** The local store of a fake worker: its runs, its right to vote, and the controller's commands for it. */
+import type { ControlRequestOf, WorkerReportOf } from '../../../core/protocol/control-message.js';
+import type { StoreRun } from '../../../core/protocol/log-command.js';
+
+export class FakeStore {
+  private readonly runs: StoreRun[] = [];
+  private isConfirmed = false;
+  private doubt = '';
+  private hasReportedVote = false;
+
+  constructor(private readonly owner: { id: string; storeId: string; bootCount: number; runId: string }) {}
+
+  /** Starts a run, which cannot vote until a controller has confirmed it. */
+  open(): void {
+    const { bootCount, runId } = this.owner;
+    this.runs.push({ bootCount, runId, begunAt: 0 });
+    this.isConfirmed = false;
+    this.doubt = '';
+  }
+
+  get mayVote(): boolean {
+    return this.isConfirmed && this.doubt === '';
+  }
+
+  /** Returns whether a command is addressed to the current run. */
+  isTarget({ storeId, runId }: { storeId: string; runId: string }): boolean {
+    return storeId === this.owner.storeId && runId === this.owner.runId;
+  }
+
+  receive(request: ControlRequestOf<'compared' | 'believe'>): void {
+    if (request.type === 'believe') {
+      if (!request.stores.some((store) => this.isTarget(store))) return;
+      this.doubt = '';
+    } else {
+      if (!this.isTarget(request)) return;
+      this.doubt ||= request.doubt;
+    }
+    this.isConfirmed ||= this.doubt === '';
+  }
+
+  /** Returns the report to send with a heartbeat, or null if the store has its vote and nothing has changed. */
+  takeReport(isFull: boolean): WorkerReportOf<'store'> | null {
+    if (!isFull && this.mayVote && this.hasReportedVote) return null;
+    this.hasReportedVote = this.mayVote;
+    const { storeId, bootCount, runId } = this.owner;
+    const state = { home: '', position: 0, runs: [...this.runs], votes: this.isConfirmed, doubt: this.doubt };
+    return { type: 'store', storeId, bootCount, runId, ...state, hasDiskPressure: false, putAside: [] };
+  }
+}
