@@ -12,11 +12,13 @@ import { eventually } from './cluster.js';
 import { freePorts } from './free-ports.js';
 import { testKeyText } from '../support/cluster-keys.js';
 
-const programs = path.resolve(import.meta.dirname, '../..');
+export const currentBuild = path.resolve(import.meta.dirname, '../..');
 const peerDistance = 10;
 
 export class LoneProcesses {
   readonly folder = mkdtempSync(path.join(tmpdir(), 'kvorum-lone-'));
+  /** The compiled release from which the next process is started. */
+  build = currentBuild;
   private readonly keyFile = path.join(this.folder, 'cluster.key');
   private readonly running = new Map<string, ChildProcess>();
 
@@ -63,7 +65,7 @@ export class LoneProcesses {
     const log = openSync(path.join(this.folder, `${name}.log`), 'a');
     const shared = ['--data-dir', this.of(name), '--cluster-id', this.clusterId, '--home', 'here'];
     const command = [
-      path.join(programs, program),
+      path.join(this.build, program),
       ...settings,
       ...shared,
       '--cluster-key-file',

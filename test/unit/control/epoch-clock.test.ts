@@ -52,7 +52,7 @@ it('one backup restored twice has versions above all that the first of the two s
 });
 
 describe('a counter above the clock', () => {
-  it('of a document that the first release rebuilt: goes on at once, one turn higher', () => {
+  it('of a document whose counter is far ahead of the clock: continues immediately, one wrap higher', () => {
     const rebuilt = turn + 73;
     const epochs = clockAt(today);
     expect(epochs.next(rebuilt)).toBe(turn + clockToday + 1);

@@ -349,7 +349,7 @@ describe('a document that is not what it was', () => {
     expectIntact(cluster);
   });
 
-  it('rebuilt by the first release, with a counter that the clock reaches in years: nothing waits', () => {
+  it('with a counter that the clock reaches in years: nothing waits', () => {
     const cluster = settledCluster({ ...small, clockSetAt: Date.UTC(2026, 11, 18) });
     cluster.stopController('c1');
     const before = cluster.document?.epochCounter ?? 0;

@@ -148,13 +148,13 @@ export const controlCases: Record<string, AlertCases> = {
   },
   KvorumRolloutStuck: {
     fires: {
-      series: { [build('kv-worker-0', '0.1.0')]: steady(1), [build('kv-worker-1', '0.2.0')]: steady(1) },
+      series: { [build('kv-worker-0', '0.3.0')]: steady(1), [build('kv-worker-1', '0.2.0')]: steady(1) },
       at: '61m',
       summary: 'A rollout of shop/kv does not come to its end',
       description: '2 versions run side by side.',
     },
     silent: {
-      series: { [build('kv-worker-0', '0.1.0')]: '1+0x50 _x10', [build('kv-worker-1', '0.2.0')]: steady(1) },
+      series: { [build('kv-worker-0', '0.3.0')]: '1+0x50 _x10', [build('kv-worker-1', '0.2.0')]: steady(1) },
       at: '61m',
     },
   },
