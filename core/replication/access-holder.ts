@@ -78,7 +78,7 @@ export class AccessHolder {
   /** One that has no document says nothing, and is told by who has one. */
   tellPeer({ run }: PeerState): void {
     if (this.held === null) return;
-      this.context.send(run.id, { type: 'accessVersion', version: this.held.version });
+    this.context.send(run.id, { type: 'accessVersion', version: this.held.version });
   }
 
   /** A peer says what it holds; 0 if nothing. */

@@ -86,12 +86,17 @@ export function ringOf(document: unknown): RingRecord {
 
 /** Returns the data format. It is checked first, because other formats may have different fields. */
 function dataFormatOf(document: unknown): number {
-  require(typeof document === 'object' && document !== null && !Array.isArray(document), 'ring is not an object');
+  require(typeof document === 'object' &&
+    document !== null &&
+    !Array.isArray(document), 'ring is not an object');
   const version = (document as { formatVersion?: unknown }).formatVersion;
-  require(typeof version === 'number' && Number.isSafeInteger(version) && version > 0, 'formatVersion is not a positive integer');
+  require(typeof version === 'number' &&
+    Number.isSafeInteger(version) &&
+    version > 0, 'formatVersion is not a positive integer');
   const format = version - documentFormatOffset;
   if (format < oldestFormat) throw new ObsoleteRingError(obsoleteFormatMessage('the ring document'));
-  require(format <= newestFormat(), `a newer release wrote it, in format ${version}: start that release again`);
+  require(format <=
+    newestFormat(), `a newer release wrote it, in format ${version}: start that release again`);
   return format;
 }
 

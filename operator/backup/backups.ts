@@ -144,9 +144,7 @@ export class Backups {
     const { clock, view, send } = this.options;
     const able = view()
       .workers.all()
-      .filter(
-        ({ connected, liveness, runId }) => connected && liveness === 'alive' && runId !== '',
-      );
+      .filter(({ connected, liveness, runId }) => connected && liveness === 'alive' && runId !== '');
     const pruner = able.find(({ runId }) => isAble(runId, 'rpo'));
     const worker = (pruner ?? able[0])?.id;
     const run = randomId();

@@ -136,9 +136,7 @@ export class KeyRestores {
     const able = this.options
       .view()
       .workers.all()
-      .filter(
-        ({ connected, liveness, runId }) => connected && liveness === 'alive' && runId !== '',
-      );
+      .filter(({ connected, liveness, runId }) => connected && liveness === 'alive' && runId !== '');
     // Another one than the last, if there is any.
     const worker = able.find(({ id }) => id !== current.last) ?? able[0];
     if (worker === undefined) return this.interrupted('No worker is there that could do it.');

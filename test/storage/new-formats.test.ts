@@ -73,7 +73,10 @@ describe('an entry of a new format', () => {
 
   it('is what closes the way back, no plain one and no newer release', () => {
     const plain = { log: schemaOf(log), table: schemaOf(table) };
-    expect(plain).toEqual({ log: { number: logSchema, hasTable: false }, table: { number: tableSchema, hasTable: false } });
+    expect(plain).toEqual({
+      log: { number: logSchema, hasTable: false },
+      table: { number: tableSchema, hasTable: false },
+    });
     expect(log.commit([append(1, 5, [ofNextFormat(2)])])).toEqual([{ status: 'done' }]);
     expect(schemaOf(log)).toEqual({ number: logSchema + 1, hasTable: true });
     expect(schemaOf(table)).toEqual(plain.table);

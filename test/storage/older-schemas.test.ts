@@ -104,7 +104,9 @@ describe('idempotency records that release 0.2.0 stored as rows', () => {
   it('are still detected as corrupt after the upgrade', () => {
     const { database } = filledTable();
     revertToReplyRows(database);
-    database.exec('UPDATE replies SET digest = 8 WHERE slot = (SELECT slot FROM replicas WHERE partition = 1)');
+    database.exec(
+      'UPDATE replies SET digest = 8 WHERE slot = (SELECT slot FROM replicas WHERE partition = 1)',
+    );
     const table = new TableFile(database, options);
     expect(() => seqOf(table, 1)).toThrow('damaged');
     const scrub = new TableScrub(database);

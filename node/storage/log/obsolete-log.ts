@@ -1,5 +1,14 @@
 /** Detects a log that predates the oldest supported data format, without modifying any of its files. */
-import { closeSync, copyFileSync, existsSync, linkSync, mkdtempSync, openSync, readSync, rmSync } from 'node:fs';
+import {
+  closeSync,
+  copyFileSync,
+  existsSync,
+  linkSync,
+  mkdtempSync,
+  openSync,
+  readSync,
+  rmSync,
+} from 'node:fs';
 import path from 'node:path';
 import Database from 'better-sqlite3';
 import { formatOfPayload } from '../../../core/protocol/ring-payload.js';

@@ -52,7 +52,9 @@ export class TableCopy {
       .get(partition);
     [this.slot, this.atSeq, this.logTime] = found ?? [0, 0, 0];
     this.rowStatement = this.connection.prepare<[number, Uint8Array], RowColumns>(rowsSql).raw();
-    this.blockStatement = this.connection.prepare<[number, number], [number, string, number]>(blocksSql).raw();
+    this.blockStatement = this.connection
+      .prepare<[number, number], [number, string, number]>(blocksSql)
+      .raw();
   }
 
   /** The next records, about `bytesMax` of them but at least one. @throws StorageFailure */

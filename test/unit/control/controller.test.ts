@@ -32,9 +32,11 @@ describe('first ring', () => {
   it('is idle once it is made', () => {
     const cluster = settledCluster();
     cluster.run(3_000);
-    const { swaps } = cluster;
+    const { swaps, document } = cluster;
     cluster.run(60_000);
-    expect(cluster.swaps).toBe(swaps);
+    // The controller saves its metadata about the stores once a minute.
+    expect(cluster.swaps).toBeLessThanOrEqual(swaps + 1);
+    expect(cluster.document?.partitions).toEqual(document?.partitions);
   });
 
   it('is made by one of two controllers that begin together', () => {

@@ -18,8 +18,9 @@ export class FakeStore {
     this.doubt = '';
   }
 
-  get mayVote(): boolean {
-    return this.isConfirmed && this.doubt === '';
+  /** @param reachesAllVoters - Whether every other voter can check this run in place of a controller. */
+  mayVote(reachesAllVoters = false): boolean {
+    return (this.isConfirmed || reachesAllVoters) && this.doubt === '';
   }
 
   /** Returns whether a command is addressed to the current run. */
@@ -40,8 +41,8 @@ export class FakeStore {
 
   /** Returns the report to send with a heartbeat, or null if the store has its vote and nothing has changed. */
   takeReport(isFull: boolean): WorkerReportOf<'store'> | null {
-    if (!isFull && this.mayVote && this.hasReportedVote) return null;
-    this.hasReportedVote = this.mayVote;
+    if (!isFull && this.mayVote() && this.hasReportedVote) return null;
+    this.hasReportedVote = this.mayVote();
     const { storeId, bootCount, runId } = this.owner;
     const state = { home: '', position: 0, runs: [...this.runs], votes: this.isConfirmed, doubt: this.doubt };
     return { type: 'store', storeId, bootCount, runId, ...state, hasDiskPressure: false, putAside: [] };

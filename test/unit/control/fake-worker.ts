@@ -2,7 +2,12 @@
  * A worker as the controller sees one: simple enough to read at a glance, honest about fences, positions,
  * syncs and identities. Logs are lists of marks; a sync copies the leader's.
  */
-import type { ControlRequest, ControlRequestOf, ReplicaReport, WorkerReport } from '../../../core/protocol/control-message.js';
+import type {
+  ControlRequest,
+  ControlRequestOf,
+  ReplicaReport,
+  WorkerReport,
+} from '../../../core/protocol/control-message.js';
 import { decodeRing } from '../../../core/protocol/ring-payload.js';
 import { formatRunId, ownAbilities } from '../../../core/protocol/run-id.js';
 import { newestFormat, oldestFormat } from '../../../core/ring/data-format.js';
@@ -11,6 +16,7 @@ import { commitQuorum, sameIdentity } from '../../../core/ring/ring-record.js';
 import type { WorkerDependencies } from './fake-cluster.js';
 import { newFakeReplica } from './fake-replica.js';
 import type { FakeReplica, Lead } from './fake-replica.js';
+import { replicaReportOf } from './fake-replica-report.js';
 import { FakeStore } from './fake-store.js';
 
 export class FakeWorker {
@@ -218,7 +224,7 @@ export class FakeWorker {
     const grants = request.partitions.map((partition) => this.replica(partition).grantUntil);
     const answer = (): void => {
       if (!this.alive || this.runId !== runId) return;
-      if (!this.store.mayVote) return this.cluster.after(50, answer);
+      if (!request.partitions.every((one) => this.mayVote(one))) return this.cluster.after(50, answer);
       const items = request.partitions.map((partition) => {
         const { promisedEpoch, syncedEpoch, log, commitSeq } = this.replica(partition);
         return { partition, promisedEpoch, syncedEpoch, lastSeq: log.length, commitSeq, acks: [] };
@@ -226,6 +232,12 @@ export class FakeWorker {
       this.tell(controller, { ...head, refused: '', items });
     };
     this.cluster.after(Math.max(1, Math.max(...grants) - this.cluster.now), answer);
+  }
+
+  private mayVote(partition: number): boolean {
+    const others = this.ring?.partitions[partition]?.voters.filter(({ id }) => id !== this.id) ?? [];
+    const reachesAll = others.length > 0 && others.every(({ id }) => this.cluster.joined(this.id, id));
+    return this.store.mayVote(reachesAll);
   }
 
   private lead(controller: string, request: ControlRequest & { type: 'lead' }): void {
@@ -325,7 +337,7 @@ export class FakeWorker {
   private heartbeat(): void {
     const replicas: ReplicaReport[] = [];
     for (const partition of this.replicas.keys()) {
-      const report = this.report(partition);
+      const report = replicaReportOf(this, partition);
       const text = JSON.stringify(report);
       if (this.all || this.told.get(partition) !== text) replicas.push(report);
       this.told.set(partition, text);
@@ -356,36 +368,6 @@ export class FakeWorker {
       if (storeReport !== null) this.tell(controller, storeReport);
       this.tell(controller, report);
     }
-  }
-
-  private report(partition: number): ReplicaReport {
-    const { promisedEpoch, syncedEpoch, log, commitSeq } = this.replica(partition);
-    const serving = this.serves(partition);
-    const record = this.ring?.partitions[partition];
-    const others = [...(record?.voters ?? []), ...(record?.learners ?? [])].filter(
-      (other) => !sameIdentity(other, this),
-    );
-    const followers = serving
-      ? others.map(({ id, storeId }) => {
-          const peer = this.cluster.workers.get(id);
-          const theirs = peer?.storeId === storeId ? peer.replicas.get(partition) : undefined;
-          const reached = this.cluster.joined(this.id, id);
-          return { id, storeId, caughtUp: reached && theirs?.syncedEpoch === syncedEpoch, lag: 0 };
-        })
-      : [];
-    const lastSeq = log.length;
-    return {
-      partition,
-      promisedEpoch,
-      syncedEpoch,
-      lastSeq,
-      commitSeq,
-      appliedSeq: commitSeq,
-      serving,
-      followers,
-      copying: false,
-      corrupt: this.corrupt.has(partition),
-    };
   }
 
   private caughtUpPeers(partition: number, voters: readonly Identity[]): FakeWorker[] {

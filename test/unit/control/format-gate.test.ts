@@ -1,5 +1,10 @@
 import { afterEach, beforeEach, describe, expect, it } from '@jest/globals';
-import { addTestFormat, newestFormat, releaseOfFormat, requireDataFormat } from '../../../core/ring/data-format.js';
+import {
+  addTestFormat,
+  newestFormat,
+  releaseOfFormat,
+  requireDataFormat,
+} from '../../../core/ring/data-format.js';
 import { breakRule, mendRules } from '../../../core/rules.js';
 import { expectFull, expectIntact, holders, settledCluster } from './expectations.js';
 import type { FakeCluster } from './fake-cluster.js';

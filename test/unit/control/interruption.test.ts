@@ -248,9 +248,11 @@ describe('two controllers at once', () => {
     cluster.worker('w1').start();
     cluster.addWorker('w9');
     cluster.run(180_000);
-    const { swaps } = cluster;
+    const { swaps, document } = cluster;
     cluster.run(60_000);
-    expect(cluster.swaps).toBe(swaps);
+    // Each controller saves its metadata about the stores once a minute.
+    expect(cluster.swaps).toBeLessThanOrEqual(swaps + 2);
+    expect(cluster.document?.partitions).toEqual(document?.partitions);
     expectFull(cluster);
   }, 300_000);
 

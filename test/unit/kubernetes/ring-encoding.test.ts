@@ -4,6 +4,7 @@
  */
 import { gzipSync } from 'node:zlib';
 import { describe, expect, it } from '@jest/globals';
+import { ringDocument } from '../../../core/ring/ring-json.js';
 import type { RingRecord } from '../../../core/ring/ring-record.js';
 import {
   decodeRingContents,
@@ -70,7 +71,7 @@ describe('ring in a ConfigMap', () => {
     expect(encodeRingContents({ record: largeRing(1_024, 16), notes: null }).data).toEqual({});
   });
 
-  const good = JSON.stringify(largeRing(2, 3));
+  const good = JSON.stringify(ringDocument(largeRing(2, 3)));
   it('is taken as it is', () => {
     expect(decodeRingContents({ data: { 'ring.json': good } }).record).toEqual(largeRing(2, 3));
   });

@@ -3,7 +3,13 @@ import { describe, expect, it } from '@jest/globals';
 import fc from 'fast-check';
 import { decodeRing, encodeRing } from '../../../core/protocol/ring-payload.js';
 import { addTestFormat, newestFormat } from '../../../core/ring/data-format.js';
-import { formatRing, ObsoleteRingError, parseRing, ringDocument, RingJsonError } from '../../../core/ring/ring-json.js';
+import {
+  formatRing,
+  ObsoleteRingError,
+  parseRing,
+  ringDocument,
+  RingJsonError,
+} from '../../../core/ring/ring-json.js';
 import type { RingRecord } from '../../../core/ring/ring-record.js';
 
 const record: RingRecord = {
@@ -89,8 +95,14 @@ describe('the ring as JSON', () => {
     const cases: [string, string | RegExp][] = [
       ['', 'the ring record is not JSON'],
       ['[]', 'ring is not an object'],
-      [changed((copy) => Object.assign(copy, { formatVersion: newestFormat() + 2, more: 1 })), /newer release wrote it/],
-      [changed((copy) => Object.assign(copy, { formatVersion: 0 })), 'formatVersion is not a positive integer'],
+      [
+        changed((copy) => Object.assign(copy, { formatVersion: newestFormat() + 2, more: 1 })),
+        /newer release wrote it/,
+      ],
+      [
+        changed((copy) => Object.assign(copy, { formatVersion: 0 })),
+        'formatVersion is not a positive integer',
+      ],
       [changed((copy) => Object.assign(copy, { more: 1 })), 'ring has an unknown more'],
       [changed((copy) => Reflect.deleteProperty(copy, 'members')), 'ring lacks members'],
       [changed((copy) => (copy.version = -1)), /^version is not a whole number/],
