@@ -53,6 +53,10 @@ export const ruleTexts = {
   'one-holder-for-a-job': 'a job that somebody holds is handed out to nobody else, whoever was primary then',
   'claims-are-versions':
     'a job has another version with each claim, so nobody finishes it who does not hold it',
+  'attempts-are-counted': 'the attempt count of a job survives the release or expiry of its claim',
+  'attempts-are-limited': 'a job is not delivered again after its last permitted attempt',
+  'dead-letter-keeps-job': 'the log entry that removes a job from its queue also stores it as a dead letter',
+  'delayed-job-not-early': 'a delayed job is not delivered before its delay has passed',
   'tied-keys-go-first': 'a key ends only once nothing is tied to it any more',
   'txn-sees-in-flight': 'a transaction looks at the newest state, writes in flight included',
   'feed-committed-only': 'whoever watches is told of committed entries alone',

@@ -9,7 +9,7 @@ import { keyText } from '../core/protocol/entry.js';
 import { deadlineKey, isHidden } from '../core/protocol/expiry.js';
 import { claimKey } from '../core/protocol/queue.js';
 import { keysOfTie, markKey } from '../core/protocol/ties.js';
-import { keysOf, transactionOf } from '../core/protocol/transaction.js';
+import { keysOf, keysOfJobOperation, transactionOf } from '../core/protocol/transaction.js';
 import type { Transaction } from '../core/protocol/transaction.js';
 import { partitionOf } from '../core/ring/hash.js';
 import type { ReplicaMachine } from '../core/replication/replica-machine.js';
@@ -181,5 +181,8 @@ function readKeys({ conditions, operations, reads }: Transaction, jobs: readonly
   const items = [...conditions, ...operations.filter(isRead)];
   const ending = operations.filter(isRead).flatMap(({ key }) => [deadlineKey(key), claimKey(key)]);
   const owners = operations.flatMap(({ type, key, value }) => (type === 'tie' ? keysOfTie(key, value) : []));
-  return new Set([...items.map(({ key }) => key), ...ending, ...owners, ...jobs, ...reads].map(keyText));
+  const jobRecords = operations.flatMap(keysOfJobOperation);
+  return new Set(
+    [...items.map(({ key }) => key), ...ending, ...owners, ...jobs, ...jobRecords, ...reads].map(keyText),
+  );
 }

@@ -1,6 +1,7 @@
 /** What a job of a queue needs of the table, beside the keys that its transaction names. */
 import { keyText } from '../core/protocol/entry.js';
 import { deadlineKey } from '../core/protocol/expiry.js';
+import { attemptsKey } from '../core/protocol/job-records.js';
 import type { KeyRange } from '../core/protocol/key-range.js';
 import { claimKey, claimsOf } from '../core/protocol/queue.js';
 import type { Transaction } from '../core/protocol/transaction.js';
@@ -30,7 +31,7 @@ export class StoredQueues {
       const found = this.find(partition, key);
       if (found !== 'found') return found;
       const job = this.machine.queues.first(partition, key);
-      if (job !== null) keys.push(job, deadlineKey(job), claimKey(job));
+      if (job !== null) keys.push(job, deadlineKey(job), claimKey(job), attemptsKey(job));
     }
     return keys;
   }

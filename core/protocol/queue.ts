@@ -1,14 +1,16 @@
 /**
- * Queues: keys that begin alike are the jobs of one, the first of them is the oldest. Whoever claims a job
- * has it written anew, so its version stands for this claim alone; and it is written anew when the claim
- * ends. Until when a job is held is the deadline of a name that has no value of its own:
+ * The keys of a queue. A queue is a key prefix, and its jobs are the keys with that prefix, in key order. Its
+ * dead-letter queue is below the same prefix, so it shares the queue's partition, permissions and exports:
  *
- *   \0k \0c JOB                       -> "DEADLINE TTL EPOCH-SEQ": of the version held; others are free
- *   \0t DEADLINE (16 digits) \0c JOB  -> empty
+ *   QUEUE REST                    a job
+ *   QUEUE ~dead/ REST ~ SUFFIX    the same job after its last attempt has failed
+ *
+ * Claims and attempt counts are stored under internal keys (`job-records.ts`).
  */
 import { keyText } from './entry.js';
 import { deadlineKey, expiringKeyBytesMax } from './expiry.js';
 import type { Version } from './operation.js';
+import { hasTag } from '../ring/hash.js';
 
 const seqDigits = 16;
 /** The suffix is optional, because stored and exported queues can contain jobs without it. */
@@ -17,7 +19,11 @@ const jobKeyEnd = /(0\d{15})(?:\.[\da-z-]{1,21})?$/;
 export const queueBytesMax = expiringKeyBytesMax - 2 * (seqDigits + 1);
 /** A claim is short, or what is left of those that nobody needs any more would pile up. */
 export const claimSecondsMax = 86_400;
+/** The longest delay of a new job: 365 days. */
+export const delaySecondsMax = 365 * 86_400;
 
+const deadLetterSegment = '~dead/';
+const deadLetterSuffix = /~[\da-z]+-[\da-z]+$/;
 const claimed = Uint8Array.of(0, 0x63);
 
 /** What the texts of all claims begin with; the job's follows. */
@@ -84,4 +90,38 @@ export function parseJobKey(key: string): { queue: string; number: number } | nu
 export function claimsOf(start: Uint8Array, end: Uint8Array | null): { start: Uint8Array; end: Uint8Array } {
   // Behind the last of them come the deadlines of keys.
   return { start: claimKey(start), end: end === null ? deadlineKey(Uint8Array.of(1)) : claimKey(end) };
+}
+
+/** Returns whether a claim on `queue` can deliver a key. Longer keys have no room for a claim record. */
+export function isJobOf(queue: string, key: string): boolean {
+  return (
+    key.startsWith(queue) &&
+    key.length <= expiringKeyBytesMax &&
+    !key.includes(deadLetterSegment, queue.length)
+  );
+}
+
+/** Returns `place`, or the end of the queue's dead-letter queue if `place` is inside it. */
+export function skipDeadLetters(queue: string, place: string): string {
+  const prefix = queue + deadLetterSegment;
+  return place.startsWith(prefix) ? `${prefix}\xff` : place;
+}
+
+/**
+ * Returns the key to which a job is dead-lettered. The suffix is the version of the move, so a job never
+ * replaces an earlier one that had the same key.
+ */
+export function deadLetterKey(job: Uint8Array, queueBytes: number, { epoch, seq }: Version): Uint8Array {
+  const text = keyText(job);
+  const suffix = `~${epoch.toString(36)}-${seq.toString(36)}`;
+  return bytesOfKeyText(text.slice(0, queueBytes) + deadLetterSegment + text.slice(queueBytes) + suffix);
+}
+
+/** Returns the key that a dead-lettered job had in its queue, or null for any other key. */
+export function originalJobKey(deadLetter: Uint8Array): Uint8Array | null {
+  const text = keyText(deadLetter);
+  const [at, suffixAt] = [text.lastIndexOf(deadLetterSegment), text.search(deadLetterSuffix)];
+  // The tag must precede the segment, or the two keys could be in different partitions.
+  if (at < 0 || suffixAt < 0 || !hasTag(deadLetter.subarray(0, at))) return null;
+  return bytesOfKeyText(text.slice(0, at) + text.slice(at + deadLetterSegment.length, suffixAt));
 }

@@ -5,7 +5,8 @@
  */
 import { keyText } from './entry.js';
 import { deadlineKey } from './expiry.js';
-import { claimKey } from './queue.js';
+import { attemptsKey } from './job-records.js';
+import { claimKey, originalJobKey } from './queue.js';
 import { keysOfTie } from './ties.js';
 import { entryBytes, key, optionalVersion, shortText } from './message-fields.js';
 import { boolean, decode, encode, list, optional, struct, time, WireError, word } from './wire.js';
@@ -28,9 +29,17 @@ const operation = struct({
    * that the value names. `endTied`: it does. `limit`: if what was written before this made the key, it ends
    * after `by` milliseconds.
    *
-   * Where the key is the name of a queue, `append` makes a job, and `claim` hands one out for `by`
-   * milliseconds. Where it is a job, `release` makes it free again, if its claim was due at `by` and still is
-   * (0: in any case), and `defer` after `by` milliseconds: it is nobody's until then.
+   * Queue operations (see `replication/primary/jobs.ts`). The key of the first two is the queue's name:
+   *
+   * - `append` adds a job that is delayed by `by` milliseconds.
+   * - `claim` delivers a job for `by` milliseconds. The value is the retry policy.
+   * - `release` ends a claim that expired at `by`, or any claim if `by` is 0. With a non-empty value, the
+   *   delivery does not count as an attempt.
+   * - `defer` ends a claim and delays the job by `by` milliseconds, or by its backoff if the value is not empty.
+   * - `redrive` moves a dead-lettered job back to its queue.
+   *
+   * Release 0.2.0 ignores these values. Delayed appends, several appends to one queue and `redrive` require
+   * the `tx` capability.
    *
    * `expire` on a key that the transaction has not written is a renewal. It fails unless the key has a TTL or
    * a claim. `keep` fails if the key was absent.
@@ -41,6 +50,7 @@ const operation = struct({
     ...(['put', 'delete', 'increment', 'expire', 'end', 'keep', 'left'] as const),
     ...(['tie', 'endTied', 'close', 'append', 'claim', 'release', 'defer', 'limit'] as const),
     'checkpointClock',
+    'redrive',
   ]),
   key,
   contentType: shortText,
@@ -112,10 +122,18 @@ export function keysOf({ conditions, operations, reads }: Transaction): Uint8Arr
     add(item.key);
     if (item.type !== 'put' && item.type !== 'delete') add(deadlineKey(item.key));
     if (mayBeClaimed(item, operations)) add(claimKey(item.key));
+    keysOfJobOperation(item).forEach(add);
     if (item.type === 'tie') keysOfTie(item.key, item.value).forEach(add);
   }
   for (const each of reads) add(each);
   return [...keys.values()];
+}
+
+/** Returns the keys that an operation on a job reads, other than the job, its TTL and its claim. */
+export function keysOfJobOperation({ type, key }: TransactionOperation): Uint8Array[] {
+  if (type === 'release' || type === 'defer') return [attemptsKey(key)];
+  const original = type === 'redrive' ? originalJobKey(key) : null;
+  return original === null ? [] : [original, deadlineKey(original)];
 }
 
 /** Of a key that is written as well, nobody holds the new version yet. */

@@ -18,8 +18,6 @@ import { TiedKeys } from './tied-keys.js';
 const retryMs = 500;
 /** A deadline is met by up to so much late, so that many are met together. */
 const patienceMs = 100;
-/** After the time that they name something ends. */
-const ending: ReadonlySet<TransactionOperation['type']> = new Set(['expire', 'limit', 'claim', 'defer']);
 const nothing = new Uint8Array(0);
 const plain = { contentType: '', value: nothing, min: null, max: null };
 
@@ -92,9 +90,10 @@ export class ExpiryKeeper {
   }
 
   private written(partition: number, { transaction }: WriteOperation): void {
-    for (const { type, by } of transaction?.operations ?? []) {
-      if (!ending.has(type)) continue;
-      this.lookWithin(partition, by + patienceMs);
+    for (const operation of transaction?.operations ?? []) {
+      const dueInMs = earliestDeadlineMs(operation);
+      if (dueInMs === null) continue;
+      this.lookWithin(partition, dueInMs + patienceMs);
       this.clockCheckpoints.setEnabled(partition, this.led.has(partition));
     }
   }
@@ -158,6 +157,14 @@ export class ExpiryKeeper {
         if (left === 0) this.lookWithin(partition, isDone ? 0 : retryMs);
       });
   }
+}
+
+/** Returns a lower bound for the time until a deadline that an operation sets, or null if it sets none. */
+function earliestDeadlineMs({ type, by }: TransactionOperation): number | null {
+  if (type === 'expire' || type === 'limit' || type === 'claim') return by;
+  if (type === 'append') return by > 0 ? by : null;
+  // The primary computes the backoff of a released job. The next scan finds it.
+  return type === 'defer' || type === 'release' ? 0 : null;
 }
 
 function operationOf(operations: TransactionOperation[]): WriteOperation {

@@ -74,6 +74,7 @@ function exposeMeasured(metrics: Metrics, { measured }: Worker): void {
   metrics.total(replicationMetrics.epochsStarted, () => measured.epochsStarted);
   metrics.total(replicationMetrics.epochsServed, () => measured.epochsServed);
   metrics.total(replicationMetrics.stepDowns, () => measured.stepDowns);
+  metrics.total(replicationMetrics.jobsDeadLettered, () => measured.jobsDeadLettered);
   metrics.total(replicationMetrics.catchUpBytes, () => [
     [{ direction: 'sent' }, measured.catchUpBytesSent],
     [{ direction: 'received' }, measured.catchUpBytesReceived],

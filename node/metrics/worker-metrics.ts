@@ -182,6 +182,10 @@ export const replicationMetrics = {
     'kvorum_step_downs_total',
     'Times that this worker ceased to lead a partition. Without a failover or a move to explain it: trouble.',
   ),
+  jobsDeadLettered: counter(
+    'kvorum_jobs_dead_lettered_total',
+    'Jobs that this worker, as primary, moved to a dead-letter queue after their last attempt.',
+  ),
   catchUpBytes: counter(
     'kvorum_catch_up_bytes_total',
     'Bytes of log sent to replicas that were behind, or received by this one.',

@@ -6,6 +6,7 @@
  */
 import { KvorumError } from '../../core/errors.js';
 import type { Limits } from '../../core/limits.js';
+import { keyText } from '../../core/protocol/entry.js';
 import type { NotApplied, Version, WriteOperation, WriteOutcome } from '../../core/protocol/operation.js';
 import { besideValueBytesMax, decodeResult, encodeTransaction } from '../../core/protocol/transaction.js';
 import type {
@@ -123,6 +124,9 @@ export function transactionOperation(
 /** Returns whether a 0.2.0 primary would evaluate a transaction incorrectly. */
 function needsCurrentPrimary({ conditions, operations }: Transaction): boolean {
   if (conditions.some(({ version, exists }) => version !== null && !exists)) return true;
+  const appends = operations.filter(({ type }) => type === 'append');
+  if (appends.some(({ by }) => by > 0) || operations.some(({ type }) => type === 'redrive')) return true;
+  if (new Set(appends.map(({ key }) => keyText(key))).size < appends.length) return true;
   return operations.length > 2 && operations.some(({ type }) => type === 'tie' || type === 'keep');
 }
 

@@ -32,6 +32,10 @@ export const callFaultProfiles: Partial<Record<RuleName, FaultProfile>> = {
   },
   'one-holder-for-a-job': jobs,
   'claims-are-versions': jobs,
+  'attempts-are-counted': jobs,
+  'attempts-are-limited': jobs,
+  'dead-letter-keeps-job': jobs,
+  'delayed-job-not-early': jobs,
   'tied-keys-go-first': (profile) => {
     profile.clients.togetherChance = 0.5;
     faults(profile, { kill: 1 }, 3_000);

@@ -1,12 +1,19 @@
 /**
  * Queues in the simulation: one in each partition. A client believes that a job is its own until the claim is
  * over since it *sent* the request that got it. No two may ever believe that at once; only who believes it
- * can finish the job; nobody gets one that is finished; and none is lost.
+ * can finish the job; nobody gets one that is finished; and none is lost. Attempt numbers increase and stay
+ * within the limit, and a delayed job is not delivered early.
  */
 import { keyText } from '../../core/protocol/entry.js';
 import type { Version, WriteOperation, WriteOutcome } from '../../core/protocol/operation.js';
+import { bytesOfKeyText, originalJobKey } from '../../core/protocol/queue.js';
+import { encodeRetryPolicy } from '../../core/protocol/retry-policy.js';
 import { decodeResult, encodeTransaction } from '../../core/protocol/transaction.js';
-import type { TransactionOperation, TransactionRow } from '../../core/protocol/transaction.js';
+import type {
+  TransactionOperation,
+  TransactionResult,
+  TransactionRow,
+} from '../../core/protocol/transaction.js';
 import type { Random } from './random.js';
 import { SimulationFailure } from './scheduler.js';
 import type { Asked } from './together.js';
@@ -15,11 +22,17 @@ const noValue = new Uint8Array(0);
 const plain = { contentType: '', value: noValue, by: 0, min: null, max: null };
 /** Clocks run at slightly different rates. */
 const surelyHeld = 0.98;
+/** A low limit, so that short runs dead-letter jobs. */
+const policy = { maxAttempts: 2, retryAfterMs: 100, maxRetryAfterMs: 400 };
 
 interface Job {
   key: Uint8Array;
   /** Since when it is known to be there. */
   knownSince: number;
+  /** The earliest time at which it may be delivered; 0 if it was not delayed. */
+  notBefore: number;
+  /** The attempt numbers of its known deliveries. */
+  attempts: Set<number>;
   /** The version in which it was appended; null if that answer never came. */
   first: Version | null;
   /** Nobody was ever given it, as far as is known. */
@@ -54,7 +67,7 @@ export class Jobs {
   choose(random: Random, name: string): Asked {
     const queue = random.pick(this.queues);
     const kind = random.next();
-    if (kind < 0.35) return this.append(queue, name);
+    if (kind < 0.35) return this.append(queue, name, kind < 0.07 ? 1_000 : 0);
     const held = [...queue.jobs.values()].filter((job) => job.held !== null && job.state === 'open');
     const job = held[Math.floor(random.next() * held.length)];
     const appended = [...queue.jobs.values()].filter(
@@ -64,25 +77,36 @@ export class Jobs {
     if (kind < 0.4 && any !== undefined) return this.withdraw(any);
     if (kind < 0.7 || job === undefined) return this.claim(queue, random.pick([300, 1_000, 3_000]));
     if (kind < 0.8) return this.renew(job, random.pick([300, 1_000]));
-    return kind < 0.85 ? this.giveBack(job) : this.finish(job);
+    return kind < 0.88 ? this.giveBack(job, kind < 0.84) : this.finish(job);
   }
 
   /** A job that was acknowledged, is not finished, and is not there; undefined if there is none. */
-  lost(has: (partition: number, key: string) => boolean): string | undefined {
-    for (const [partition, { jobs }] of this.queues.entries())
+  lost(keysOf: (partition: number) => Iterable<string>): string | undefined {
+    for (const [partition, { jobs }] of this.queues.entries()) {
+      // A dead letter stands for its original key.
+      const keys = [...keysOf(partition)].map(bytesOfKeyText);
+      const stored = new Set(keys.map((key) => keyText(originalJobKey(key) ?? key)));
       for (const [key, { state }] of jobs)
-        if (state === 'open' && !has(partition, key)) return `job ${key} is gone, and nobody has finished it`;
+        if (state === 'open' && !stored.has(key)) return `job ${key} is gone, and nobody has finished it`;
+    }
     return undefined;
   }
 
-  private append(queue: Queue, name: string): Asked {
+  private append(queue: Queue, name: string, delayMs: number): Asked {
+    const notBefore = delayMs === 0 ? 0 : this.now() + delayMs * surelyHeld;
     const value = Uint8Array.from(name, (character) => character.charCodeAt(0));
-    const operation = requestOf(queue.name, { ...plain, type: 'append', key: queue.name, value }, null, name);
+    const operation = requestOf(
+      queue.name,
+      { ...plain, type: 'append', key: queue.name, value, by: delayMs },
+      null,
+      name,
+    );
     const checker = (outcome: WriteOutcome | null) => {
       const [row] = rowsIn(outcome);
       if (row === undefined) return;
       const known = queue.jobs.get(keyText(row.key));
-      const job = known ?? this.newJob(row.key, true);
+      const job = known ?? this.newJob(row.key, delayMs === 0);
+      job.notBefore = notBefore;
       queue.jobs.set(keyText(row.key), job);
       job.first = row.version === null ? null : { ...row.version };
     };
@@ -93,6 +117,8 @@ export class Jobs {
     return {
       key: key.slice(),
       knownSince: this.now(),
+      notBefore: 0,
+      attempts: new Set(),
       first: null,
       isFresh,
       held: null,
@@ -113,11 +139,18 @@ export class Jobs {
       queue.answeredAt = this.now();
       const [row] = rowsIn(outcome);
       if (row !== undefined) this.given(queue, row, sentAt, sentAt + ttlMs * surelyHeld);
+      if (row !== undefined) this.checkAttempt(queue, row, resultIn(outcome)?.numbers[0] ?? 0);
       const isAnswer = outcome.type === 'applied' || outcome.type === 'unchanged';
       if (isAnswer && !others) this.checkOrder(queue, row, sentAt);
     };
     return {
-      operation: requestOf(queue.name, { ...plain, type: 'claim', key: queue.name, by: ttlMs }),
+      operation: requestOf(queue.name, {
+        ...plain,
+        type: 'claim',
+        key: queue.name,
+        by: ttlMs,
+        value: encodeRetryPolicy(policy),
+      }),
       checker,
     };
   }
@@ -136,6 +169,16 @@ export class Jobs {
     // An answer that comes late says nothing of who holds it now.
     const isNewest = job.held === null || isAfter(version, job.held.version);
     if (isNewest && job.state === 'open') job.held = { version: { ...version }, until };
+  }
+
+  private checkAttempt({ jobs }: Queue, { key }: TransactionRow, attempt: number): void {
+    const name = keyText(key);
+    const job = jobs.get(name);
+    if (job === undefined || !this.isKept) return;
+    if (this.now() < job.notBefore) this.fail(`job ${name} was delivered before its delay had passed`);
+    if (attempt > policy.maxAttempts) this.fail(`job ${name} was delivered ${attempt} times`);
+    if (job.attempts.has(attempt)) this.fail(`two deliveries of job ${name} are attempt ${attempt}`);
+    job.attempts.add(attempt);
   }
 
   private isHeld({ held, state }: Job): boolean {
@@ -167,11 +210,14 @@ export class Jobs {
     return { operation, checker };
   }
 
-  private giveBack(job: Job): Asked {
+  private giveBack(job: Job, withBackoff: boolean): Asked {
     const { held } = job;
     // From now on its holder does nothing more for it.
     if (held !== null) held.until = 0;
-    const operation = requestOf(job.key, { ...plain, type: 'release', key: job.key }, held?.version);
+    const mode = withBackoff
+      ? ({ type: 'defer', value: Uint8Array.of(1) } as const)
+      : ({ type: 'release' } as const);
+    const operation = requestOf(job.key, { ...plain, ...mode, key: job.key }, held?.version);
     return { operation, checker: () => undefined };
   }
 
@@ -240,7 +286,11 @@ function isAfter(one: Version, other: Version): boolean {
   return one.epoch > other.epoch || (one.epoch === other.epoch && one.seq > other.seq);
 }
 
+function resultIn(outcome: WriteOutcome | null): TransactionResult | null {
+  if (outcome?.type !== 'applied' || outcome.result === undefined || outcome.result.length === 0) return null;
+  return decodeResult(outcome.result);
+}
+
 function rowsIn(outcome: WriteOutcome | null): TransactionRow[] {
-  if (outcome?.type !== 'applied' || outcome.result === undefined || outcome.result.length === 0) return [];
-  return decodeResult(outcome.result).rows;
+  return resultIn(outcome)?.rows ?? [];
 }

@@ -114,9 +114,10 @@ class SeedRun {
       const tables = finalPartitions(world);
       const rowsOf = (partition: number) =>
         (tables[partition]?.replicas ?? []).map(({ table }) => table.rows);
-      // Of locks and jobs that nobody holds any more.
+      // Of locks and jobs that nobody holds any more. The attempt count of a waiting job stays for days.
+      const attemptCount = '\0a';
       const isHidden = (rows: ReadonlyMap<string, unknown>) =>
-        [...rows.keys()].some((key) => key.startsWith('\0'));
+        [...rows.keys()].some((key) => key.startsWith('\0') && !key.includes(attemptCount));
       const left = tables.findIndex((_, partition) => rowsOf(partition).some(isHidden));
       if (left >= 0) return `hidden names are left in partition ${left}`;
       return world.together.lockLeft((partition, key) => rowsOf(partition).some((rows) => rows.has(key)));
@@ -229,7 +230,7 @@ class SeedRun {
       verdict('transactions', world.together.checkCounters(valueOf));
       verdict(
         'jobs',
-        world.together.jobs.lost((partition, key) => valueOf(partition, key) !== null),
+        world.together.jobs.lost((partition) => partitions[partition]?.replicas[0]?.table.rows.keys() ?? []),
       );
     }
     verdict('search', checkBySearch(history, searchStepsMax, lostCalls));

@@ -27,12 +27,13 @@ export function isSameVersion(a: Version | null | undefined, b: Version): boolea
   return a?.epoch === b.epoch && a.seq === b.seq;
 }
 
-/** `before`: the deadline that the key has, if any. */
-function replaceDeadline(key: Uint8Array, before: Deadline | null, next: Deadline): Change[] {
+/** Returns the changes that replace a key's expiry record, `before`, and its entry in the expiry index. */
+export function replaceDeadline(key: Uint8Array, before: Deadline | null, next: Deadline): Change[] {
   const own = put(deadlineKey(key), formatDeadline(next), before === null);
   if (before?.at === next.at) return [own];
   const due = put(dueKey(next.at, key), noValue, true);
-  const hadTime = before !== null && before.owner === undefined;
+  // The record of a dependent key has no time, and no entry in the index.
+  const hadTime = before !== null && before.at > 0;
   return hadTime ? [own, remove(dueKey(before.at, key)), due] : [own, due];
 }
 

@@ -1,106 +1,265 @@
-/** What a transaction does to the jobs of a queue: appends one, hands one out, gives one back. */
+/**
+ * The state transitions of a job. Each returns the changes for one log entry, so each is atomic.
+ *
+ *   append ──▶ available ──claim──▶ claimed ──release, expiry──▶ available
+ *      │           ▲                   ├──────defer────────────▶ delayed
+ *      └─▶ delayed ┘                   └──last attempt failed──▶ dead-lettered ──redrive──▶ available
+ *
+ * Every transition writes the job in a new version. That invalidates the previous claim and wakes watchers.
+ */
 import type { EntryChange } from '../../protocol/entry-changes.js';
 import { keyText } from '../../protocol/entry.js';
-import { deadlineKey, dueKey, parseDeadline } from '../../protocol/expiry.js';
+import { deadlineKey, dueKey, expiringKeyBytesMax, parseDeadline } from '../../protocol/expiry.js';
+import {
+  attemptsKey,
+  attemptsName,
+  attemptsRetentionMs,
+  isDelay,
+  parseJobRecord,
+  toDeadline,
+} from '../../protocol/job-records.js';
+import type { JobRecord } from '../../protocol/job-records.js';
 import type { Row } from '../../protocol/operation.js';
-import { claimKey, claimName, jobKey } from '../../protocol/queue.js';
+import { claimKey, claimName, deadLetterKey, originalJobKey } from '../../protocol/queue.js';
+import { backoffMs, decodeRetryPolicy, defaultRetryPolicy } from '../../protocol/retry-policy.js';
+import { markKey } from '../../protocol/ties.js';
 import type { TransactionOperation, TransactionRow } from '../../protocol/transaction.js';
 import { assert } from '../../assert.js';
+import { keyBytesMost } from '../../limits.js';
 import { holds } from '../../rules.js';
-import { expireAfter, isSameVersion, keepDeadline, remove } from './expiring.js';
+import { isSameVersion, keepDeadline, remove, replaceDeadline } from './expiring.js';
 import type { Moment } from './expiring.js';
 
 type Change = Omit<EntryChange, 'version'>;
 
 export interface JobChanges {
   changes: Change[];
-  /** The job, where it was not named by whoever asked. */
+  /** The job, if the operation chose or generated its key. */
   row?: TransactionRow;
+  /** The attempt number of a claim. */
+  number?: number;
+  isDeadLettered?: boolean;
 }
 
-/** Each key as the newest entry of the log leaves it. */
+/** The partition's rows as of the latest log entry. */
 export interface KeyState {
   of(key: Uint8Array): Row | null;
+  /** Returns whether an operation of the transaction names a key. An entry changes each key at most once. */
+  isNamed(key: string): boolean;
 }
+
+/** A job that exists, and the context in which an operation on it is evaluated. */
+interface Target {
+  job: Uint8Array;
+  current: Row;
+  state: KeyState;
+  moment: Moment;
+}
+
+type Progress = Pick<JobRecord, 'attempts' | 'delivery'>;
 
 const noValue = new Uint8Array(0);
-/** Of jobs that are free again, in one entry; but one of them, however large it is. */
+/** Limit for the values of the jobs that one entry releases. A single job may exceed it. */
 const freedBytesMax = 1024 * 1024;
 
-/**
- * Returns the changes that add a job behind job number `lastNumber`, the last of its queue.
- *
- * @param isTaken - Returns whether another operation of the transaction names a key. Job keys are
- * predictable, and a log entry must change each key at most once.
- */
+/** Adds a job under the generated key `job`. It is delayed by `by` milliseconds. */
 export function append(
-  { key: queue, contentType, value }: TransactionOperation,
-  lastNumber: number,
-  { version }: Moment,
-  isTaken: (key: string) => boolean,
+  { contentType, value, by }: TransactionOperation,
+  job: Uint8Array,
+  moment: Moment,
 ): JobChanges {
-  let key = jobKey(queue, version, lastNumber);
-  for (let last = Math.max(lastNumber, version.seq); isTaken(keyText(key)); last += 1)
-    key = jobKey(queue, version, last);
+  const isDelayed = by > 0 && holds('delayed-job-not-early');
+  const delay = isDelayed
+    ? writeRecord(claimName(job), null, by, { attempts: 0, delivery: null }, moment)
+    : [];
   return {
-    changes: [{ kind: 'put', created: true, key, contentType, value }],
-    row: { key, version, contentType: '', value: noValue },
+    changes: [{ kind: 'put', created: true, key: job, contentType, value }, ...delay],
+    row: keyRow(job, moment),
   };
 }
 
-/** `job`: the oldest that nobody holds. */
-export function claim(job: Uint8Array, ttlMs: number, state: KeyState, moment: Moment): JobChanges {
+/** Delivers `job`, the first available job of the operation's queue, for `by` milliseconds. */
+export function claim(
+  { key: queue, by, value }: TransactionOperation,
+  job: Uint8Array,
+  state: KeyState,
+  moment: Moment,
+): JobChanges {
   const current = state.of(job);
-  assert(current !== null, 'a job that is free is there');
-  const isWritten = holds('claims-are-versions');
-  const version = isWritten ? moment.version : current.version;
-  const claimed = expireAfter(claimName(job), ttlMs, version, state.of(claimKey(job)), moment);
+  assert(current !== null, 'an available job exists');
+  const target = { job, current, state, moment };
+  const attempts = attemptsOf(target) + 1;
+  const delivery = { queueBytes: queue.length, policy: decodeRetryPolicy(value) };
+  const isRewritten = holds('claims-are-versions');
+  const version = isRewritten ? moment.version : current.version;
+  const held = hold({ ...target, moment: { ...moment, version } }, by, { attempts, delivery });
   return {
-    changes: [...(isWritten ? writtenAnew(job, current, state, moment) : []), ...claimed],
+    changes: [...(isRewritten ? rewrite(target) : []), ...held],
     row: { key: job, ...current, version },
+    number: attempts,
   };
 }
 
-/** More time for whoever holds this version of a job; null if nobody does. */
+/** Extends the claim on the current version of a job, but never shortens it. Returns null if there is none. */
 export function renewClaim(
   job: Uint8Array,
   ttlMs: number,
   current: Row | null,
   state: KeyState,
-  moment: Moment,
+  { logTime }: Moment,
 ): Change[] | null {
-  const hidden = state.of(claimKey(job));
-  if (hidden === null || current === null) return null;
-  if (!isSameVersion(parseDeadline(hidden.value).version, current.version)) return null;
-  return expireAfter(claimName(job), ttlMs, current.version, hidden, moment);
+  const stored = state.of(claimKey(job));
+  const held = stored === null ? null : parseDeadline(stored.value);
+  if (held === null || !isSameVersion(current?.version, held.version) || isDelay(held)) return null;
+  const at = Math.max(held.at, Math.ceil(logTime) + ttlMs);
+  return replaceDeadline(claimName(job), held, { ...held, at, ttlMs });
 }
 
 /**
- * The claim ends that was due at this time; 0: whichever there is. What is left of one whose job was written
- * or deleted since goes without a trace.
+ * Ends a claim or delay. With `by` 0 it ends now; otherwise only if its deadline is still `by` and has passed.
+ * A non-empty `value` cancels the delivery, so that it does not count as an attempt.
  */
-export function release(job: Uint8Array, at: number, state: KeyState, moment: Moment): Change[] {
-  const hidden = state.of(claimKey(job));
-  const held = hidden === null ? null : parseDeadline(hidden.value);
+export function release(
+  { key: job, by: at, value }: TransactionOperation,
+  state: KeyState,
+  moment: Moment,
+): JobChanges {
+  const stored = state.of(claimKey(job));
+  const held = stored === null ? null : parseJobRecord(stored.value);
   const wasRenewed = at !== 0 && held?.at !== at && holds('more-time-is-heard');
-  if (held === null || wasRenewed) return at === 0 ? [] : [remove(dueKey(at, claimName(job)))];
-  if (at > moment.logTime) return [];
+  if (held === null || wasRenewed) return { changes: at === 0 ? [] : [remove(dueKey(at, claimName(job)))] };
+  if (at > moment.logTime) return { changes: [] };
   const current = state.of(job);
-  const ended = [remove(claimKey(job)), remove(dueKey(held.at, claimName(job)))];
-  if (current === null || !isSameVersion(current.version, held.version)) return ended;
-  return [...ended, ...writtenAnew(job, current, state, moment)];
+  if (current === null || !isSameVersion(current.version, held.version))
+    return { changes: removeRecord(claimName(job), stored) };
+  const target = { job, current, state, moment };
+  if (value.length > 0 && held.delivery !== null) return makeAvailable(target, held.attempts - 1);
+  return giveUpIfExhausted(target, held) ?? makeAvailable(target, held.attempts);
 }
 
+/** Ends a claim, and delays the job by `by` milliseconds, or by its backoff if `value` is not empty. */
+export function defer(
+  { key: job, by, value }: TransactionOperation,
+  state: KeyState,
+  moment: Moment,
+): JobChanges {
+  const current = state.of(job);
+  if (current === null) return { changes: [] };
+  const target = { job, current, state, moment };
+  const held = recordFor(current, state.of(claimKey(job)));
+  const attempts = attemptsOf(target);
+  const delayMs = value.length > 0 ? backoffMs(held?.delivery?.policy ?? defaultRetryPolicy, attempts) : by;
+  return giveUpIfExhausted(target, held) ?? delay(target, delayMs, attempts);
+}
+
+/** Moves a dead-lettered job back to its original key. Returns null if it cannot, or if that key exists. */
+export function redrive(job: Uint8Array, state: KeyState, moment: Moment): JobChanges | null {
+  const [current, original] = [state.of(job), originalJobKey(job)];
+  if (current === null || original === null || state.of(original) !== null) return null;
+  const changes = move({ job, current, state, moment }, original);
+  return changes === null ? null : { changes, row: keyRow(original, moment) };
+}
+
+/** Returns whether releasing another job would make the log entry too large. */
 export function isTooMuch(before: readonly Change[], more: readonly Change[]): boolean {
   if (before.length === 0) return false;
   return [...before, ...more].reduce((sum, { value }) => sum + value.length, 0) > freedBytesMax;
 }
 
-/** The same value in a new version: whoever has the old one holds nothing any more. */
-function writtenAnew(job: Uint8Array, current: Row, state: KeyState, moment: Moment): Change[] {
+/** Dead-letters a job whose last permitted attempt has failed. Returns null if it has attempts left. */
+function giveUpIfExhausted(target: Target, held: JobRecord | null): JobChanges | null {
+  const { attempts = 0, delivery = null } = held ?? {};
+  if (delivery === null || !holds('attempts-are-limited')) return null;
+  const { queueBytes, policy } = delivery;
+  if (policy.maxAttempts === 0 || attempts < policy.maxAttempts) return null;
+  const { job, state, moment } = target;
+  const key = deadLetterKey(job, queueBytes, moment.version);
+  const moved = move(target, key);
+  // A job that cannot be moved stays in the queue, and must not block it.
+  if (moved === null) return delay(target, policy.maxRetryAfterMs, attempts);
+  const changes = [...moved, ...removeRecord(claimName(job), state.of(claimKey(job)))];
+  return { changes, row: keyRow(key, moment), isDeadLettered: true };
+}
+
+/**
+ * Moves a job and its expiry time to a key that does not exist. Returns null if the new key is too long, or if
+ * the job is a dependent key or an owner, because those relations refer to its key.
+ */
+function move({ job, current, state, moment }: Target, key: Uint8Array): Change[] | null {
+  const stored = state.of(deadlineKey(job));
+  const deadline = stored === null ? null : parseDeadline(stored.value);
+  const expiry = deadline !== null && isSameVersion(current.version, deadline.version) ? deadline : null;
+  if (expiry?.owner !== undefined || state.of(markKey(job)) !== null) return null;
+  if (key.length > (expiry === null ? keyBytesMost : expiringKeyBytesMax)) return null;
+  if (state.isNamed(keyText(key))) return null;
+  const { contentType, value } = current;
+  const copy: Change = { kind: 'put', created: true, key, contentType, value };
+  const changes = holds('dead-letter-keeps-job') ? [remove(job), copy] : [remove(job)];
+  if (expiry === null) return changes;
+  const obsolete = state.of(deadlineKey(key));
+  const before = obsolete === null ? null : parseDeadline(obsolete.value);
+  return [...changes, ...replaceDeadline(key, before, { ...expiry, version: moment.version })];
+}
+
+function delay(target: Target, delayMs: number, attempts: number): JobChanges {
+  if (delayMs === 0) return makeAvailable(target, attempts);
+  return { changes: [...rewrite(target), ...hold(target, delayMs, { attempts, delivery: null })] };
+}
+
+/** Makes a job unavailable for `ttlMs`. Its attempt count moves into the claim record. */
+function hold({ job, state, moment }: Target, ttlMs: number, progress: Progress): Change[] {
+  return [
+    ...writeRecord(claimName(job), state.of(claimKey(job)), ttlMs, progress, moment),
+    ...removeRecord(attemptsName(job), state.of(attemptsKey(job))),
+  ];
+}
+
+function makeAvailable(target: Target, attempts: number): JobChanges {
+  const { job, state, moment } = target;
+  const changes = [...removeRecord(claimName(job), state.of(claimKey(job))), ...rewrite(target)];
+  if (attempts === 0 || !holds('attempts-are-counted')) return { changes };
+  const [stored, progress] = [state.of(attemptsKey(job)), { attempts, delivery: null }];
+  changes.push(...writeRecord(attemptsName(job), stored, attemptsRetentionMs, progress, moment));
+  return { changes };
+}
+
+/** Writes the same value in a new version, and keeps the job's own TTL or owner. */
+function rewrite({ job, current, state, moment }: Target): Change[] {
   const { contentType, value } = current;
   return [
     { kind: 'put', created: false, key: job, contentType, value },
     ...keepDeadline(job, current, state.of(deadlineKey(job)), moment),
   ];
+}
+
+function attemptsOf({ job, current, state }: Target): number {
+  const record =
+    recordFor(current, state.of(claimKey(job))) ?? recordFor(current, state.of(attemptsKey(job)));
+  return record?.attempts ?? 0;
+}
+
+/** Parses a stored record. Returns null if it belongs to another version of the job. */
+function recordFor(current: Row | null, stored: Row | null): JobRecord | null {
+  const record = stored === null ? null : parseJobRecord(stored.value);
+  return record !== null && isSameVersion(current?.version, record.version) ? record : null;
+}
+
+function writeRecord(
+  name: Uint8Array,
+  stored: Row | null,
+  ttlMs: number,
+  progress: Progress,
+  { logTime, version }: Moment,
+): Change[] {
+  const record = { at: Math.ceil(logTime) + ttlMs, ttlMs, version, ...progress };
+  return replaceDeadline(name, stored === null ? null : parseJobRecord(stored.value), toDeadline(record));
+}
+
+function removeRecord(name: Uint8Array, stored: Row | null): Change[] {
+  if (stored === null) return [];
+  return [remove(deadlineKey(name)), remove(dueKey(parseJobRecord(stored.value).at, name))];
+}
+
+function keyRow(key: Uint8Array, { version }: Moment): TransactionRow {
+  return { key, version, contentType: '', value: noValue };
 }

@@ -5,12 +5,12 @@ import { parseDeadline } from '../../protocol/expiry.js';
 import { endOfPrefix } from '../../protocol/key-range.js';
 import type { KeyRange } from '../../protocol/key-range.js';
 import type { Version } from '../../protocol/operation.js';
-import { bytesOfKeyText, claimMark, jobsFrom } from '../../protocol/queue.js';
+import { bytesOfKeyText, claimMark, isJobOf, jobsFrom } from '../../protocol/queue.js';
 import type { TableRange } from '../../protocol/range-read.js';
 import { assert } from '../../assert.js';
 import { holds } from '../../rules.js';
 import type { Context } from '../state/context.js';
-import { isJob, Queues } from '../state/free-jobs.js';
+import { Queues } from '../state/free-jobs.js';
 import type { FreeJobs } from '../state/free-jobs.js';
 import type { Leader } from '../state/leader.js';
 import type { Replica } from '../state/replica.js';
@@ -40,7 +40,7 @@ export class QueueReads {
     if (jobs === null || start === null || replica === undefined || replica.leader === null) return;
     const end = endOf(stored);
     const name = keyText(queue);
-    const isInPart = (job: string) => job >= start && job.startsWith(name) && (end === null || job < end);
+    const isInPart = (job: string) => job >= start && isJobOf(name, job) && (end === null || job < end);
     jobs.found(freeIn(replica, replica.leader, stored, isInPart), end);
   }
 
@@ -57,7 +57,7 @@ export class QueueReads {
    */
   loadTails(partition: number, queues: readonly Uint8Array[], lastKeys: (range: KeyRange) => string[]): void {
     const replica = this.context.replicas.get(partition);
-    if (replica === undefined || replica.leader === null) return;
+    if (replica?.leader?.active !== true) return;
     const { leader, log } = replica;
     const { tails } = (leader.queues ??= new Queues());
     const uncached = () => queues.filter((queue) => tails.of(keyText(queue)) === undefined);
@@ -70,7 +70,8 @@ export class QueueReads {
 
   private jobsOf(partition: number, queue: Uint8Array): FreeJobs | null {
     const leader = this.context.replicas.get(partition)?.leader ?? null;
-    if (leader === null) return null;
+    // Until a leader is active, `unapplied` lacks the entries of earlier epochs, so nothing may be cached.
+    if (leader?.active !== true) return null;
     leader.queues ??= new Queues();
     return leader.queues.of(keyText(queue));
   }
@@ -110,7 +111,7 @@ function freeIn(
   const isFree = (job: string, version: Version | null) =>
     version === null || !isSameVersion(held.get(job), version) || !holds('one-holder-for-a-job');
   return [...versions]
-    .filter(([job, version]) => isInPart(job) && isJob(job) && isFree(job, version))
+    .filter(([job, version]) => isInPart(job) && isFree(job, version))
     .map(([job]) => job)
     .sort();
 }

@@ -8,7 +8,7 @@ import type { EntryChange } from '../../protocol/entry-changes.js';
 import { keyText } from '../../protocol/entry.js';
 import { clockKey, deadlineKey, parseDeadline } from '../../protocol/expiry.js';
 import type { Row, Version } from '../../protocol/operation.js';
-import { bytesOfKeyText, claimSecondsMax } from '../../protocol/queue.js';
+import { bytesOfKeyText, claimSecondsMax, jobKey } from '../../protocol/queue.js';
 import { markKey } from '../../protocol/ties.js';
 import { encodeResult, resultValuesMax } from '../../protocol/transaction.js';
 import type {
@@ -32,7 +32,7 @@ import {
   remove,
 } from './expiring.js';
 import type { Moment } from './expiring.js';
-import { append, claim, isTooMuch, release, renewClaim } from './jobs.js';
+import { append, claim, defer, isTooMuch, redrive, release, renewClaim } from './jobs.js';
 import type { JobChanges } from './jobs.js';
 import { close, endTied, isClosed, isOwner, tie } from './ties.js';
 import type { Owner } from './ties.js';
@@ -51,6 +51,8 @@ export interface Evaluated {
   needSeq: number;
   /** Not empty: nothing is changed until what is tied to them has ended. */
   owners?: readonly Owner[];
+  /** Number of jobs that the changes move to a dead-letter queue. */
+  deadLettered?: number;
 }
 
 const noValue = new Uint8Array(0);
@@ -85,6 +87,7 @@ export function evaluate(
   const changes: Change[] = [];
   const numbers: number[] = [];
   const jobs: TransactionRow[] = [];
+  let deadLettered = 0;
   for (const operation of operations) {
     const done = perform(operation, state, moment);
     // A dependent key can be written without permission to read it, so its row is not returned.
@@ -94,6 +97,7 @@ export function evaluate(
     if (done.number !== undefined) numbers.push(done.number);
     if (done.numbers !== undefined) numbers.push(...done.numbers);
     if (done.row !== undefined) jobs.push(done.row);
+    if (done.isDeadLettered === true) deadLettered += 1;
     changes.push(...done.changes);
     state.record(done.changes);
   }
@@ -104,7 +108,7 @@ export function evaluate(
   const resultWith = (returned: TransactionRow[]) =>
     encodeResult({ outcome: 'done', numbers, rows: returned });
   const result = resultWith([...jobs, ...rows]);
-  const evaluated = { changes, result, needSeq: state.newestSeq };
+  const evaluated = { changes, result, needSeq: state.newestSeq, deadLettered };
   if (jobs.length === 0 && result.length <= resultBytesMax) return evaluated;
   // The value of a job is stored under its key. If the result is still too large to be stored for retries,
   // the reads are dropped first, then the job keys. The numbers always fit.
@@ -116,7 +120,6 @@ export function evaluate(
 }
 
 interface Performed extends JobChanges {
-  number?: number;
   numbers?: number[];
 }
 
@@ -168,16 +171,17 @@ function perform(
       return changes === null ? 'condition' : { changes };
     }
     case 'append':
-      return append(operation, state.lastJobNumber(key), moment, (job) => state.isNamed(job));
+      return append(operation, state.nextJobKey(key, moment.version), moment);
     case 'claim': {
       const job = state.freeJob(key);
-      return job === null ? { changes: [] } : claim(job, by, state, moment);
+      return job === null ? { changes: [] } : claim(operation, job, state, moment);
     }
     case 'defer':
-      // Whoever held it does not know the new version.
-      return { changes: current === null ? [] : claim(key, by, state, moment).changes };
+      return defer(operation, state, moment);
     case 'release':
-      return { changes: release(key, by, state, moment) };
+      return release(operation, state, moment);
+    case 'redrive':
+      return redrive(key, state, moment) ?? 'condition';
     case 'checkpointClock':
       return { changes: [remove(clockKey)] };
   }
@@ -275,6 +279,8 @@ class CurrentState {
   readonly owners: Owner[] = [];
   private names: ReadonlySet<string> | undefined;
   private readonly changes = new Map<string, Change>();
+  /** The number of the transaction's last append to each queue. */
+  private readonly jobNumbers = new Map<string, number>();
 
   constructor(
     private readonly replica: Replica,
@@ -320,9 +326,15 @@ class CurrentState {
     return first === undefined ? null : bytesOfKeyText(first);
   }
 
-  /** Returns an upper bound for the job numbers in a queue. */
-  lastJobNumber(queue: Uint8Array): number {
-    return this.leader.queues?.tails.of(keyText(queue)) ?? 0;
+  /** Returns the key for a new job, which sorts behind the queue's other jobs and earlier appends. */
+  nextJobKey(queue: Uint8Array, version: Version): Uint8Array {
+    const name = keyText(queue);
+    const last = this.jobNumbers.get(name) ?? this.leader.queues?.tails.of(name) ?? 0;
+    let number = Math.max(version.seq, last + 1);
+    // Job keys are predictable, so another operation of the transaction may name this one.
+    while (this.isNamed(keyText(jobKey(queue, version, number - 1)))) number += 1;
+    this.jobNumbers.set(name, number);
+    return jobKey(queue, version, number - 1);
   }
 
   holdIfTied(key: Uint8Array, current: Pick<Row, 'version'> | null, dueAt: number | null): void {

@@ -117,6 +117,7 @@ export class Writes {
       result,
     } as const;
     const seq = this.add(replica, leader, operation, stored, part, done);
+    this.context.measured.jobsDeadLettered += evaluated.deadLettered ?? 0;
     for (const { key, kind } of changes) {
       const text = keyText(key);
       addUnapplied(leader, text, seq);

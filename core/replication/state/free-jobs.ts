@@ -4,8 +4,7 @@
  * Memory has the front of a queue alone, and the rest is read when that is empty. Another leader begins with
  * nothing.
  */
-import { expiringKeyBytesMax } from '../../protocol/expiry.js';
-import { claimMark } from '../../protocol/queue.js';
+import { claimMark, isJobOf, skipDeadLetters } from '../../protocol/queue.js';
 import { holds } from '../../rules.js';
 import { QueueTails } from './queue-tails.js';
 
@@ -35,7 +34,7 @@ export class FreeJobs {
   /** `jobs`: in order, all that are free between {@link readFrom} and `unread`. */
   found(jobs: string[], unread: string | null): void {
     this.free = jobs;
-    this.unread = unread;
+    this.unread = unread === null ? null : skipDeadLetters(this.queue, unread);
     this.forgetMany();
   }
 
@@ -44,7 +43,7 @@ export class FreeJobs {
     const isClaim = key.startsWith(claimMark);
     if (isClaim && (isDelete || !holds('one-holder-for-a-job'))) return;
     const job = isClaim ? key.slice(claimMark.length) : key;
-    if (!job.startsWith(this.queue) || !isJob(job) || (this.unread !== null && job >= this.unread)) return;
+    if (!isJobOf(this.queue, job) || (this.unread !== null && job >= this.unread)) return;
     const at = this.placeOf(job);
     const isKnown = this.free[at] === job;
     const isFree = !isClaim && !isDelete;
@@ -72,11 +71,6 @@ export class FreeJobs {
     }
     return from;
   }
-}
-
-/** A longer key cannot be held. */
-export function isJob(key: string): boolean {
-  return key.length <= expiringKeyBytesMax;
 }
 
 /** Those of one partition that somebody has asked for. */

@@ -33,6 +33,7 @@ export class Measurements {
   copyBytesReceived = 0;
   copiesTakenOver = 0;
   copiesGivenUp = 0;
+  jobsDeadLettered = 0;
   /** Outcomes tell when their writes passed the stations; for traces. */
   keepsTimes = false;
   /** Writes with a quorum whose answers are on their way out in this turn, and since when. */

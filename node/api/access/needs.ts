@@ -109,6 +109,7 @@ const verbsOf: Record<TransactionOperation['type'], readonly Verb[]> = {
   close: ['write'],
   limit: ['write'],
   checkpointClock: ['write'],
+  redrive: ['read', 'delete'],
 };
 
 type ItemFields = 'type' | 'key' | 'contentType' | 'value' | 'by' | 'min' | 'max';

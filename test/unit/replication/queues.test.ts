@@ -1,104 +1,7 @@
 /** Queues at a primary: its memory of free jobs is held against a model that looks at all of them. */
 import { describe, expect, it } from '@jest/globals';
-import { parseDueKey } from '../../../core/protocol/expiry.js';
-import { entryChanges } from '../../../core/protocol/entry-changes.js';
-import type { WriteOutcome } from '../../../core/protocol/operation.js';
-import { jobOfClaim } from '../../../core/protocol/queue.js';
-import { decodeResult, encodeTransaction } from '../../../core/protocol/transaction.js';
-import type { TransactionOperation } from '../../../core/protocol/transaction.js';
 import { Random } from '../../simulation/random.js';
-import { put, ScriptedWorker } from './harness.js';
-
-const plain = { contentType: '', value: new Uint8Array(0), by: 0, min: null, max: null };
-const name = '{jobs}/';
-const textOf = (bytes: Uint8Array) => Buffer.from(bytes).toString();
-
-/** A primary whose writes are committed at once. */
-class Queue {
-  readonly a = new ScriptedWorker();
-  private epoch = 0;
-
-  constructor() {
-    this.lead();
-  }
-
-  /** As another primary, which remembers nothing. */
-  lead(): void {
-    this.epoch += 2;
-    this.a.serve(this.epoch);
-  }
-
-  commit(): void {
-    this.a.settle();
-    const round = this.a.take('b', 'append').at(-1)?.round ?? 0;
-    this.a.from('b', this.a.ackMessage(this.epoch, this.a.replica.log.durable.lastSeq, round));
-    this.a.settle();
-    this.a.sent.length = 0;
-  }
-
-  do(operation: Partial<TransactionOperation>): WriteOutcome {
-    return this.transact([{ ...plain, type: 'claim', key: Buffer.from(name), ...operation }]);
-  }
-
-  transact(operations: TransactionOperation[]): WriteOutcome {
-    const outcomes: WriteOutcome[] = [];
-    const value = encodeTransaction({ conditions: [], operations, reads: [] });
-    const done = (outcome: WriteOutcome) => void outcomes.push(outcome);
-    this.a.worker.write(0, 0, { ...put(name), type: 'transaction', value }, done);
-    this.commit();
-    const [outcome] = outcomes;
-    if (outcome === undefined) throw new Error('no answer');
-    return outcome;
-  }
-
-  append(value = 'x'): string {
-    return this.jobIn(this.do({ type: 'append', value: Buffer.from(value) })) ?? 'none';
-  }
-
-  /** Undefined: there is none that nobody holds. */
-  claim(ttlMs = 30_000): string | undefined {
-    return this.jobIn(this.do({ type: 'claim', by: ttlMs }));
-  }
-
-  /** Of the claim that was made last. */
-  dueAt(): number {
-    const { log } = this.a.replica;
-    const entry = log.entryAt(log.lastSeq);
-    const changes = entry === undefined ? [] : entryChanges(entry);
-    const due = changes.filter(({ kind, key }) => kind === 'put' && key[1] === 0x74);
-    const [{ at, key } = { at: 0, key: new Uint8Array(0) }] = due.map((change) => parseDueKey(change.key));
-    expect(textOf(jobOfClaim(key) ?? key)).toContain(name);
-    return at;
-  }
-
-  release(job: string, at = 0): WriteOutcome {
-    return this.do({ type: 'release', key: Buffer.from(job), by: at });
-  }
-
-  remove(job: string): void {
-    this.a.remove(job);
-    this.commit();
-  }
-
-  put(job: string): void {
-    this.a.write(job);
-    this.commit();
-  }
-
-  /** The table shows all that is committed. */
-  apply(): void {
-    for (let round = 0; round < 5; round += 1) {
-      this.a.pass(500);
-      this.commit();
-    }
-  }
-
-  private jobIn(outcome: WriteOutcome): string | undefined {
-    if (outcome.type !== 'applied' && outcome.type !== 'unchanged') throw new Error(JSON.stringify(outcome));
-    const [job] = decodeResult(outcome.result ?? new Uint8Array(0)).rows;
-    return job === undefined ? undefined : textOf(job.key);
-  }
-}
+import { name, plain, Queue } from './queue-primary.js';
 
 describe('a queue', () => {
   it('hands out its jobs in the order in which they came, each to one', () => {
@@ -117,6 +20,24 @@ describe('a queue', () => {
     queue.claim();
     queue.lead();
     expect(queue.claim()).toBe(jobs[2]);
+  });
+
+  it('caches nothing for a request that arrives before the new primary serves', () => {
+    const queue = new Queue();
+    queue.append();
+    queue.apply();
+    queue.claim();
+    queue.put(`${name}0000000000500000`);
+    queue.lead(() => {
+      for (const type of ['claim', 'append'] as const)
+        expect(queue.do({ type, by: 1_000 }).type).toBe('notApplied');
+    });
+    const appended = queue.append();
+    expect([queue.claim(), queue.claim(), queue.claim()]).toEqual([
+      `${name}0000000000500000`,
+      appended,
+      undefined,
+    ]);
   });
 
   it('gives back what its holder gives back, what is written, and what is due', () => {
@@ -224,7 +145,7 @@ describe('a queue', () => {
       append: () => held.set(queue.append(), false),
       claim: () => {
         const first = [...held.keys()].sort().find((job) => held.get(job) === false);
-        expect(queue.claim()).toBe(first);
+        expect(queue.claim(30_000, { maxAttempts: 0 })).toBe(first);
         if (first !== undefined) held.set(first, true);
       },
       remove: () => {

@@ -74,7 +74,7 @@ it('an append does not generate a key that its transaction also writes', () => {
   const puts = [0, 2].map(
     (last) => ({ ...plain, type: 'put', key: jobKey(queue, { epoch: 1, seq: 2 }, last) }) as const,
   );
-  const append = { ...plain, type: 'append', key: queue } as const;
+  const append = { ...plain, type: 'append', key: queue, by: 0 } as const;
   for (const operations of [
     [...puts, append],
     [append, ...puts],

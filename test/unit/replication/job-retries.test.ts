@@ -1,0 +1,278 @@
+/** Attempt counts, backoff, delays and dead-lettering, as a primary evaluates them. */
+import { describe, expect, it } from '@jest/globals';
+import { valueInEpoch } from '../../../core/backup/new-epoch.js';
+import { entryChanges } from '../../../core/protocol/entry-changes.js';
+import { parseDeadline, parseDueKey } from '../../../core/protocol/expiry.js';
+import {
+  attemptsKey,
+  attemptsName,
+  attemptsRetentionMs,
+  parseJobRecord,
+} from '../../../core/protocol/job-records.js';
+import type { WriteOutcome } from '../../../core/protocol/operation.js';
+import { claimKey, originalJobKey } from '../../../core/protocol/queue.js';
+import { backoffMs, decodeRetryPolicy, defaultRetryPolicy } from '../../../core/protocol/retry-policy.js';
+import { decodeResult } from '../../../core/protocol/transaction.js';
+import type { TransactionOperation } from '../../../core/protocol/transaction.js';
+import { name, plain, Queue, textOf } from './queue-primary.js';
+
+const flag = Uint8Array.of(1);
+
+function operation(
+  type: TransactionOperation['type'],
+  key: string,
+  rest: Partial<TransactionOperation> = {},
+) {
+  return { ...plain, type, key: Buffer.from(key), ...rest };
+}
+
+function resultOf(outcome: WriteOutcome) {
+  if (!('result' in outcome) || outcome.result === undefined) throw new Error(JSON.stringify(outcome));
+  return decodeResult(outcome.result);
+}
+
+function lastChanges({ a: { replica } }: Queue) {
+  const entry = replica.log.entryAt(replica.log.lastSeq);
+  return entry === undefined ? [] : entryChanges(entry);
+}
+
+/** Returns the value that the last entry wrote to a key. */
+function written(queue: Queue, key: Uint8Array): Uint8Array {
+  const change = lastChanges(queue).find((each) => each.kind === 'put' && textOf(each.key) === textOf(key));
+  if (change === undefined) throw new Error(`${textOf(key)} was not written`);
+  return change.value;
+}
+
+/** Returns the keys in the table, including internal ones. */
+function storedKeys(queue: Queue): string[] {
+  queue.apply();
+  const keys = new Set<string>();
+  for (const { kind, key } of queue.a.applied.flatMap(entryChanges))
+    keys[kind === 'put' ? 'add' : 'delete'](textOf(key));
+  return [...keys];
+}
+
+/** Lets the claim or delay that was written last expire. It must be shorter than two seconds. */
+function expire(queue: Queue, job: string): string | undefined {
+  const at = queue.dueAt();
+  queue.apply();
+  return queue.jobIn(queue.release(job, at));
+}
+
+/** Fails the only attempt of the first job, and returns its dead-letter key. */
+function deadLetter(queue: Queue): string {
+  return queue.jobIn(queue.release(queue.claim(30_000, { maxAttempts: 1 }) ?? '')) ?? 'not dead-lettered';
+}
+
+describe('the attempt count', () => {
+  it('counts releases, delays and expired claims, also on a new primary', () => {
+    const queue = new Queue();
+    const job = queue.append();
+    const failures = [
+      () => queue.release(job),
+      () => expire(queue, job),
+      () => {
+        queue.do(operation('defer', job, { by: 10 }));
+        expire(queue, job);
+      },
+    ];
+    for (const [index, fail] of failures.entries()) {
+      expect([queue.claim(1_000), queue.attempt]).toEqual([job, index + 1]);
+      fail();
+      queue.apply();
+      queue.lead();
+    }
+    expect([queue.claim(), queue.attempt]).toEqual([job, 4]);
+  });
+
+  it('survives a renewal, together with the policy', () => {
+    const queue = new Queue();
+    const job = queue.append();
+    queue.claim(1_000, { maxAttempts: 1 });
+    expect(queue.do(operation('expire', job, { by: 1_500 })).type).toBe('applied');
+    expect(expire(queue, job)).toContain('~dead/');
+    expect(storedKeys(queue)).toHaveLength(1);
+  });
+
+  it('does not count a canceled delivery, even the last one', () => {
+    const queue = new Queue();
+    const job = queue.append();
+    queue.claim(1_000, { maxAttempts: 1 });
+    queue.do(operation('release', job, { value: flag }));
+    expect([queue.claim(), queue.attempt]).toEqual([job, 1]);
+  });
+
+  it.each(['claimed', 'available'])('restarts when the key of a job that is %s is written again', (state) => {
+    const queue = new Queue();
+    queue.put(`${name}own`);
+    queue.claim();
+    if (state === 'available') queue.release(`${name}own`);
+    queue.put(`${name}own`);
+    expect([queue.claim(), queue.attempt]).toEqual([`${name}own`, 1]);
+  });
+
+  it('leaves no internal key behind when an available job is deleted', () => {
+    const queue = new Queue();
+    const job = queue.append();
+    queue.claim();
+    queue.release(job);
+    const due = lastChanges(queue).findLast(({ key }) => key[1] === 0x74)?.key ?? flag;
+    const { at, key } = parseDueKey(due);
+    expect(key).toEqual(attemptsName(Buffer.from(job)));
+    queue.remove(job);
+    queue.a.replica.logTimeAtZero += attemptsRetentionMs;
+    queue.do({ type: 'end', key, by: at });
+    expect(storedKeys(queue)).toEqual([]);
+  });
+
+  it('is kept by a restore, which gives all versions a new epoch', () => {
+    const queue = new Queue();
+    const job = Buffer.from(queue.append());
+    queue.claim(1_000, { maxAttempts: 7 });
+    const claimed = valueInEpoch(claimKey(job), written(queue, claimKey(job)), 80);
+    queue.release(job.toString());
+    const available = valueInEpoch(attemptsKey(job), written(queue, attemptsKey(job)), 80);
+    const restored = { attempts: 1, version: { epoch: 80 } };
+    expect(parseJobRecord(claimed)).toMatchObject({ ...restored, delivery: { policy: { maxAttempts: 7 } } });
+    expect(parseJobRecord(available)).toMatchObject(restored);
+  });
+});
+
+describe('backoff', () => {
+  it('doubles up to the limit of the claim', () => {
+    const queue = new Queue();
+    const job = queue.append();
+    const delays = [1, 2, 3, 4].map(() => {
+      queue.claim(30_000, { retryAfterMs: 300, maxRetryAfterMs: 1_500 });
+      queue.do(operation('defer', job, { by: 1_000, value: flag }));
+      const { ttlMs } = parseDeadline(written(queue, claimKey(Buffer.from(job))));
+      expect(queue.claim()).toBeUndefined();
+      expire(queue, job);
+      return ttlMs;
+    });
+    expect(delays).toEqual([300, 600, 1_200, 1_500]);
+  });
+
+  it('is finite for any attempt, and a malformed policy is the default', () => {
+    expect(backoffMs({ ...defaultRetryPolicy, retryAfterMs: 0 }, 5_000)).toBe(0);
+    expect(backoffMs(defaultRetryPolicy, 5_000)).toBe(900_000);
+    expect(decodeRetryPolicy(flag)).toEqual(defaultRetryPolicy);
+  });
+});
+
+describe('append', () => {
+  it('delays a job, which cannot be renewed and keeps its place', () => {
+    const queue = new Queue();
+    const delayed = queue.jobIn(queue.do({ type: 'append', by: 1_000 })) ?? '';
+    const at = queue.dueAt();
+    const [second, third] = [queue.append(), queue.append()];
+    expect(resultOf(queue.do(operation('expire', delayed, { by: 60_000 }))).outcome).toBe('condition');
+    expect(queue.claim()).toBe(second);
+    queue.apply();
+    queue.release(delayed, at);
+    expect([queue.claim(), queue.attempt, queue.claim()]).toEqual([delayed, 1, third]);
+  });
+
+  it('keeps the order of several jobs in one transaction, and of later ones', () => {
+    const queue = new Queue();
+    const { rows } = resultOf(queue.transact(Array.from({ length: 40 }, () => operation('append', name))));
+    const jobs = [...rows.map(({ key }) => textOf(key)), queue.append()];
+    queue.apply();
+    queue.lead();
+    jobs.push(queue.append());
+    expect(new Set(jobs).size).toBe(42);
+    expect(jobs.map(() => queue.claim())).toEqual(jobs);
+  });
+});
+
+describe('the dead-letter queue', () => {
+  const failures: Record<string, (queue: Queue, job: string) => string | undefined> = {
+    release: (queue, job) => queue.jobIn(queue.release(job)),
+    delay: (queue, job) => queue.jobIn(queue.do(operation('defer', job, { by: 5 }))),
+    expiry: expire,
+  };
+
+  it.each(Object.entries(failures))(
+    'receives a job in one entry after its last attempt: %s',
+    (_how, fail) => {
+      const queue = new Queue();
+      const job = queue.append('payload');
+      queue.claim(1_000, { maxAttempts: 2 });
+      queue.release(job);
+      queue.claim(1_000, { maxAttempts: 2 });
+      const dead = fail(queue, job) ?? '';
+      expect(dead.startsWith(`${name}~dead/${job.slice(name.length)}~`)).toBe(true);
+      expect(textOf(written(queue, Buffer.from(dead)))).toBe('payload');
+      expect(storedKeys(queue)).toEqual([dead]);
+      expect(queue.a.worker.measured.jobsDeadLettered).toBe(1);
+      expect(queue.claim()).toBeUndefined();
+      queue.lead();
+      expect(queue.claim()).toBeUndefined();
+    },
+  );
+
+  it('is skipped by an enclosing queue, and can be consumed as a queue', () => {
+    const queue = new Queue();
+    queue.append();
+    const dead = deadLetter(queue);
+    const claimFrom = (prefix: string) => queue.jobIn(queue.do(operation('claim', prefix, { by: 1_000 })));
+    expect([claimFrom('{jobs}'), claimFrom(`${name}~dead/`)]).toEqual([undefined, dead]);
+  });
+
+  it('does not hide a job that sorts behind many dead letters', () => {
+    const queue = new Queue();
+    queue.transact(Array.from({ length: 600 }, (_, at) => operation('put', `${name}~dead/${at}~1-1`)));
+    queue.put(`${name}é`);
+    queue.apply();
+    queue.lead();
+    expect(queue.claim()).toBe(`${name}é`);
+  });
+
+  it('keeps both jobs if a key is reused, and redrives only to a key that is free', () => {
+    const queue = new Queue();
+    const job = `${name}own`;
+    const dead = [1, 2].map(() => {
+      queue.put(job);
+      return deadLetter(queue);
+    });
+    expect(storedKeys(queue)).toEqual(dead);
+    const outcomes = dead.map((key) => {
+      queue.apply();
+      return resultOf(queue.do(operation('redrive', key))).outcome;
+    });
+    expect(outcomes).toEqual(['done', 'condition']);
+    expect(storedKeys(queue)).toEqual([dead[1], job]);
+    expect([queue.claim(), queue.attempt]).toEqual([job, 1]);
+  });
+
+  it("keeps a job's expiry time in both directions", () => {
+    const queue = new Queue();
+    const job = `${name}own`;
+    queue.transact([operation('put', job), operation('expire', job, { by: 600_000 })]);
+    const leftMs = (key: string) => resultOf(queue.do(operation('left', key))).numbers[0] ?? 0;
+    const dead = deadLetter(queue);
+    queue.apply();
+    const inDeadLetters = leftMs(dead);
+    queue.do(operation('redrive', dead));
+    expect(inDeadLetters).toBeGreaterThan(0);
+    expect(inDeadLetters).toBeLessThan(600_000);
+    expect(leftMs(job)).toBe(inDeadLetters);
+  });
+
+  it('leaves a dependent key in the queue, with the maximum backoff', () => {
+    const queue = new Queue();
+    const job = `${name}own`;
+    queue.put('{jobs}:owner');
+    queue.transact([operation('put', job), operation('tie', job, { value: Buffer.from('{jobs}:owner') })]);
+    expect(deadLetter(queue)).toBe('not dead-lettered');
+    expect(parseDeadline(written(queue, claimKey(Buffer.from(job)))).ttlMs).toBe(900_000);
+    expect(storedKeys(queue)).toContain(job);
+  });
+
+  it.each(['{a}/x', '{a}/~dead/x', '{a~dead/}/x~1-1', '~dead/{a}/x~1-1'])(
+    'has no original key for %s',
+    (key) => {
+      expect(originalJobKey(Buffer.from(key))).toBeNull();
+    },
+  );
+});

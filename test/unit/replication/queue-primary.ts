@@ -1,0 +1,112 @@
+/** A scripted primary with one queue. */
+import { expect } from '@jest/globals';
+import { parseDueKey } from '../../../core/protocol/expiry.js';
+import { entryChanges } from '../../../core/protocol/entry-changes.js';
+import type { WriteOutcome } from '../../../core/protocol/operation.js';
+import { jobOfClaim } from '../../../core/protocol/queue.js';
+import { defaultRetryPolicy, encodeRetryPolicy } from '../../../core/protocol/retry-policy.js';
+import type { RetryPolicy } from '../../../core/protocol/retry-policy.js';
+import { decodeResult, encodeTransaction } from '../../../core/protocol/transaction.js';
+import type { TransactionOperation } from '../../../core/protocol/transaction.js';
+import { put, ScriptedWorker } from './harness.js';
+
+export const plain = { contentType: '', value: new Uint8Array(0), by: 0, min: null, max: null };
+export const name = '{jobs}/';
+export const textOf = (bytes: Uint8Array) => Buffer.from(bytes).toString();
+
+/** A primary whose writes are committed at once. */
+export class Queue {
+  readonly a = new ScriptedWorker();
+  /** The attempt number of the latest claim. */
+  attempt: number | undefined;
+  private epoch = 0;
+
+  constructor() {
+    this.lead();
+  }
+
+  /** As another primary, which remembers nothing. */
+  lead(beforeServing: () => void = () => undefined): void {
+    this.epoch += 2;
+    this.a.lead(this.epoch);
+    beforeServing();
+    this.a.publish({ epoch: this.epoch });
+    this.a.settle();
+    this.a.sent.length = 0;
+  }
+
+  commit(): void {
+    this.a.settle();
+    const round = this.a.take('b', 'append').at(-1)?.round ?? 0;
+    this.a.from('b', this.a.ackMessage(this.epoch, this.a.replica.log.durable.lastSeq, round));
+    this.a.settle();
+    this.a.sent.length = 0;
+  }
+
+  do(operation: Partial<TransactionOperation>): WriteOutcome {
+    return this.transact([{ ...plain, type: 'claim', key: Buffer.from(name), ...operation }]);
+  }
+
+  transact(operations: TransactionOperation[]): WriteOutcome {
+    const outcomes: WriteOutcome[] = [];
+    const value = encodeTransaction({ conditions: [], operations, reads: [] });
+    const done = (outcome: WriteOutcome) => void outcomes.push(outcome);
+    this.a.worker.write(0, 0, { ...put(name), type: 'transaction', value }, done);
+    this.commit();
+    const [outcome] = outcomes;
+    if (outcome === undefined) throw new Error('no answer');
+    return outcome;
+  }
+
+  append(value = 'x'): string {
+    return this.jobIn(this.do({ type: 'append', value: Buffer.from(value) })) ?? 'none';
+  }
+
+  /** Undefined: there is none that nobody holds. */
+  claim(ttlMs = 30_000, policy: Partial<RetryPolicy> = {}): string | undefined {
+    const value = encodeRetryPolicy({ ...defaultRetryPolicy, ...policy });
+    return this.jobIn(this.do({ type: 'claim', by: ttlMs, value }));
+  }
+
+  /** Of the claim that was made last. */
+  dueAt(): number {
+    const { log } = this.a.replica;
+    const entry = log.entryAt(log.lastSeq);
+    const changes = entry === undefined ? [] : entryChanges(entry);
+    const due = changes.filter(({ kind, key }) => kind === 'put' && key[1] === 0x74);
+    const [{ at, key } = { at: 0, key: new Uint8Array(0) }] = due.map((change) => parseDueKey(change.key));
+    expect(textOf(jobOfClaim(key) ?? key)).toContain(name);
+    return at;
+  }
+
+  release(job: string, at = 0): WriteOutcome {
+    return this.do({ type: 'release', key: Buffer.from(job), by: at });
+  }
+
+  remove(job: string): void {
+    this.a.remove(job);
+    this.commit();
+  }
+
+  put(job: string): void {
+    this.a.write(job);
+    this.commit();
+  }
+
+  /** The table shows all that is committed. */
+  apply(): void {
+    for (let round = 0; round < 5; round += 1) {
+      this.a.pass(500);
+      this.commit();
+    }
+  }
+
+  /** Returns the key in an operation's result. */
+  jobIn(outcome: WriteOutcome): string | undefined {
+    if (outcome.type !== 'applied' && outcome.type !== 'unchanged') throw new Error(JSON.stringify(outcome));
+    const { rows, numbers } = decodeResult(outcome.result ?? new Uint8Array(0));
+    const [job] = rows;
+    [this.attempt] = numbers;
+    return job === undefined ? undefined : textOf(job.key);
+  }
+}
