@@ -93,14 +93,15 @@ function pageServer(bundle: string, store: URL) {
 const programs = process.argv.length > 2 ? process.argv.slice(2) : ['node', 'deno', 'bun', 'chromium'];
 const folder = mkdtempSync(path.join(tmpdir(), 'kvorum-runtimes-'));
 const cluster = await ProcessCluster.start(['--workers', '3']);
-const sum = { passed: 0, failed: 0 };
+const sum = { passed: 0, failed: 0, skipped: 0 };
 try {
   const bundle = await bundleInto(folder);
   for (const program of programs) {
     const url = cluster.workerUrl(0);
     const result = program === 'chromium' ? await runChromium(bundle, url) : runProgram(program, bundle, url);
     if ('missing' in result) {
-      say(`${program}: left out, ${result.missing}`);
+      say(`Skipping the client tests on ${program}: ${result.missing}`);
+      sum.skipped += 1;
       continue;
     }
     sum.passed += result.passed;
@@ -111,5 +112,5 @@ try {
   await cluster.stop();
   rmSync(folder, { recursive: true, force: true });
 }
-say(`${sum.passed} passed, ${sum.failed} failed`);
+say(`${sum.passed} passed, ${sum.failed} failed, ${sum.skipped} skipped`);
 process.exitCode = sum.failed === 0 && sum.passed > 0 ? 0 : 1;
