@@ -263,6 +263,7 @@ describe.each(targets)('contract of the API server ($name)', ({ open }) => {
 
   it('has one holder of a Lease, and another at once when it is given back', async () => {
     const told: string[] = [];
+    const followers = new Set<string>();
     const elections = ['one', 'two'].map(
       (identity) =>
         new LeaseElection({
@@ -279,12 +280,11 @@ describe.each(targets)('contract of the API server ($name)', ({ open }) => {
           retryMs: 100,
           acquired: () => told.push(identity),
           lost: () => told.push(`${identity} lost`),
-          following: () => undefined,
+          following: () => followers.add(identity),
         }),
     );
     for (const election of elections) election.start();
-    await eventually(() => told.length > 0);
-    await new Promise((resolve) => setTimeout(resolve, 500));
+    await eventually(() => told.length > 0 && followers.size > 0);
     expect(told).toHaveLength(1);
     await elections.find((election) => election.isActive)?.stop();
     await eventually(() => told.length > 1);

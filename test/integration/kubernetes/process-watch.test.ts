@@ -1,7 +1,8 @@
 /** A process that ends is told from one that only breaks connections, and from one that was never reached. */
+import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { createServer } from 'node:net';
 import type { AddressInfo, Server, Socket } from 'node:net';
-import { afterEach, describe, expect, it } from '@jest/globals';
+import { afterEach, beforeEach, describe, expect, it, jest } from '@jest/globals';
 import { watchProcess } from '../../../operator/links/process-watch.js';
 
 const host = '127.0.0.1';
@@ -20,12 +21,26 @@ async function listening(port = 0): Promise<Server> {
 }
 
 const portOf = (server: Server) => (server.address() as AddressInfo).port;
-const pause = () => new Promise((resolve) => setTimeout(resolve, 200));
 
-/** At this end first; a while later at the other one too. */
+/** The client sockets that the watch has opened, in order. */
+const dialed: Socket[] = [];
+
+beforeEach(() => {
+  const record = (message: unknown) => void dialed.push((message as { socket: Socket }).socket);
+  dialed.length = 0;
+  subscribe('net.client.socket', record);
+  ends.push(() => unsubscribe('net.client.socket', record));
+});
+
+/** Resolves when both ends have seen the next connection. */
 async function connected(server: Server): Promise<void> {
   await new Promise((resolve) => server.once('connection', resolve));
-  await pause();
+  while (dialed.at(-1)?.connecting === true) await new Promise(setImmediate);
+}
+
+/** Resolves when the watch has handled the end of its latest connection. */
+function disconnected(): Promise<unknown> {
+  return new Promise((resolve) => dialed.at(-1)?.once('close', resolve));
 }
 
 function breakAll(): void {
@@ -67,7 +82,7 @@ describe('watching a process', () => {
     let told = 0;
     ends.push(watchProcess({ host, port }, () => (told += 1)));
     // It goes on trying: one that comes later is watched all the same.
-    await pause();
+    await disconnected();
     const later = await listening(port);
     await connected(later);
     expect(told).toBe(0);
@@ -82,21 +97,18 @@ describe('watching a process', () => {
     stop();
     server.close();
     breakAll();
-    await pause();
-    expect(told).toBe(0);
+    await disconnected();
+    expect([told, dialed.length]).toEqual([0, 1]);
   });
 
   it('does not connect again and again to what ends every connection at once', async () => {
     const server = await listening();
-    let connections = 0;
-    server.on('connection', (socket: Socket) => {
-      connections += 1;
-      socket.destroy();
-    });
+    server.on('connection', (socket: Socket) => socket.destroy());
+    // The clock stands still, so that the connection is short-lived on a slow machine too.
+    const clock = jest.spyOn(performance, 'now').mockReturnValue(0);
+    ends.push(() => clock.mockRestore());
     ends.push(watchProcess({ host, port: portOf(server) }, () => undefined));
-    while (connections === 0) await pause();
-    await pause();
-    await pause();
-    expect(connections).toBeLessThan(10);
+    await disconnected();
+    expect(dialed).toHaveLength(1);
   });
 });

@@ -91,7 +91,8 @@ it('ends with the stream of its controller', async () => {
   await new Promise((resolve) => setImmediate(resolve));
   host.controllerGone('c');
   store.release();
-  await new Promise((resolve) => setTimeout(resolve, 20));
+  // The store and the reader are in memory, so all remaining work finishes within this event loop turn.
+  await new Promise((resolve) => setImmediate(resolve));
   expect(ends()).toBeGreaterThan(0);
   expect(reports).toEqual([]);
 });
