@@ -1,6 +1,7 @@
 // Lint: type-checked rules everywhere, the layering of the folders, and bounds on files and functions.
 import eslint from '@eslint/js';
 import { defineConfig } from 'eslint/config';
+import { createNodeResolver, importX } from 'eslint-plugin-import-x';
 import typescriptEslint from 'typescript-eslint';
 import { layeringPlugin } from './scripts/lint/layering.mjs';
 
@@ -16,10 +17,15 @@ export default defineConfig(
   {
     files: ['**/*.{ts,tsx}'],
     extends: [typescriptEslint.configs.strictTypeChecked, typescriptEslint.configs.stylisticTypeChecked],
-    plugins: { kvorum: layeringPlugin },
+    plugins: { kvorum: layeringPlugin, 'import-x': importX },
+    settings: {
+      'import-x/extensions': ['.ts', '.tsx'],
+      'import-x/resolver-next': [createNodeResolver({ extensionAlias: { '.js': ['.ts', '.tsx', '.js'] } })],
+    },
     languageOptions: { parserOptions: { projectService: true, tsconfigRootDir: import.meta.dirname } },
     rules: {
       'kvorum/layering': 'error',
+      'import-x/no-cycle': ['error', { ignoreExternal: true }],
       eqeqeq: 'error',
       'no-console': 'error',
       '@typescript-eslint/consistent-type-imports': 'error',

@@ -4,7 +4,6 @@ import { flagNames } from '../platform/configuration/setting-name.js';
 import { UsageError } from './exit-codes.js';
 
 export const shells = ['bash', 'zsh'] as const;
-export type Shell = (typeof shells)[number];
 /** The command by which kubectl's question arrives. */
 export const completionQuestion = '__complete';
 

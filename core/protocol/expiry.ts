@@ -59,12 +59,6 @@ export function dueKey(at: number, key: Uint8Array): Uint8Array {
  */
 export const clockKey = dueKey(0, new Uint8Array(0));
 
-/** All that are due up to this time. */
-export function dueRange(throughMs: number): { start: Uint8Array; end: Uint8Array } {
-  const nothing = new Uint8Array(0);
-  return { start: dueKey(0, nothing), end: dueKey(throughMs + 1, nothing) };
-}
-
 /** Of a `dueKey`: when it is due, and the key that it stands for. */
 export function parseDueKey(name: Uint8Array): { at: number; key: Uint8Array } {
   return { at: Number(keyText(name.subarray(2, 2 + digits))), key: name.slice(2 + digits) };

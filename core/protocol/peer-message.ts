@@ -25,7 +25,7 @@ import {
 import { boolean, bytes, list, optional, position, struct, tagged, time, u16, u32, word } from './wire.js';
 import type { Decoded } from './wire.js';
 
-export { entryBytes, messageBytesMax } from './message-fields.js';
+export { messageBytesMax } from './message-fields.js';
 export const epochStarts = list(struct({ epoch: position, firstSeq: position }), 4_096);
 
 /** Leader to voter or learner: entries, or none: a lease request and the leader's commit position. */

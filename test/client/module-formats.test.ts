@@ -10,7 +10,9 @@ const project = mkdtempSync(path.join(tmpdir(), 'kvorum-consumer-'));
 
 beforeAll(() => {
   for (const name of ['package.json', 'dist']) {
-    cpSync(path.join(root, 'client', name), path.join(project, 'node_modules/@kvorum/client', name), { recursive: true });
+    cpSync(path.join(root, 'client', name), path.join(project, 'node_modules/@kvorum/client', name), {
+      recursive: true,
+    });
   }
   writeFileSync(path.join(project, 'package.json'), '{}');
 });
@@ -44,5 +46,8 @@ it('has type declarations for both module formats', () => {
   const files = ['commonjs.cts', 'module.mts'];
   for (const file of files) writeFileSync(path.join(project, file), source);
   const compiler = path.join(root, 'node_modules/typescript/bin/tsc');
-  expect(node(compiler, '--noEmit', '--strict', '--module', 'node16', ...files)).toEqual({ status: 0, output: '' });
+  expect(node(compiler, '--noEmit', '--strict', '--module', 'node16', ...files)).toEqual({
+    status: 0,
+    output: '',
+  });
 });

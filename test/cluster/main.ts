@@ -101,7 +101,9 @@ async function main(): Promise<number> {
   say(`\n${tableText(trial.rows)}\n`);
   for (const scenario of leftOut) say(`Skipping the Kubernetes scenario ${scenario}`);
   const failed = trial.rows.filter(({ problems }) => problems.length > 0).length;
-  say(`${trial.rows.length - failed} passed, ${failed} failed${leftOut.length > 0 ? `, ${leftOut.length} skipped` : ''}`);
+  say(
+    `${trial.rows.length - failed} passed, ${failed} failed${leftOut.length > 0 ? `, ${leftOut.length} skipped` : ''}`,
+  );
   return failed === 0 && trial.rows.length > 0 ? 0 : 1;
 }
 
