@@ -12,6 +12,10 @@ import { operationFor } from './commands.js';
 import type { Command, ResultOf } from './commands.js';
 import type { Caller, Operation, OperationContext, Tagged } from './operation.js';
 import type { StoreFailure } from './store-operations.js';
+import { ChangeStream } from './watch/change-stream.js';
+import type { ChangeSink } from './watch/change-stream.js';
+import { resolveWatch } from './watch/watch-command.js';
+import type { WatchCommand, WatchScope } from './watch/watch-command.js';
 
 /** Enforces the access policy and writes the audit log. Methods throw `KvorumError` to reject a request. */
 export interface Authorizer {
@@ -124,6 +128,26 @@ export class KvService {
       this.record(caller, command, response);
       respond(response);
     });
+  }
+
+  /**
+   * Creates a streaming watch, which delivers its events to `sink` once it is started.
+   *
+   * @throws KvorumError if the command is rejected.
+   */
+  watch(caller: Caller, command: WatchCommand, sink: ChangeSink): ChangeStream {
+    return new ChangeStream(this.watchScope(caller, command), sink);
+  }
+
+  /**
+   * Authorizes and validates a watch, for a stream or a long poll.
+   *
+   * @throws KvorumError if the command is rejected.
+   */
+  watchScope(caller: Caller, command: WatchCommand): WatchScope {
+    if (caller.authorized !== command) this.authorize(caller, command);
+    const { store, clock, timers } = this.options;
+    return { ...resolveWatch(command, store.ring()), store, clock, timers };
   }
 
   /**

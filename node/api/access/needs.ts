@@ -14,9 +14,9 @@ import { decodeTransaction } from '../../../core/protocol/transaction.js';
 import type { Transaction, TransactionOperation } from '../../../core/protocol/transaction.js';
 import { rangeOfPrefix } from '../../../core/protocol/key-range.js';
 import { permissionsOf } from '../../service/commands.js';
+import { permissionsOfWatch } from '../../service/watch/watch-command.js';
 import type { Call } from '../calls.js';
 import type { ClaimCall } from '../queues/claim-call.js';
-import type { WatchCall } from '../watch/watch-call.js';
 
 /** `never` if there is a field that is not listed: what it means for needs has not been thought of. */
 type Known<Asked, Fields extends PropertyKey> = [Exclude<keyof Asked, Fields>] extends [never]
@@ -32,7 +32,7 @@ export function needsOf(call: Call): readonly Need[] {
     case 'export':
       return [{ verb: 'read', keys: call.query.range }];
     case 'watch':
-      return ofWatch(call);
+      return permissionsOfWatch(call);
     case 'explain':
       // How its partition is, which says nothing of the key.
       return [call.isOwn ? { verb: 'view', keys: null } : { verb: 'read', keys: call.key }];
@@ -121,13 +121,4 @@ function ofItem({ type, key }: Known<TransactionOperation, ItemFields>): readonl
 
 function readOf({ key }: { key: Uint8Array }): Need {
   return { verb: 'read', keys: key };
-}
-
-type WatchFields = 'type' | 'watched' | 'hasValues' | 'isInitial' | 'since' | 'waitMs';
-
-function ofWatch({ watched }: Known<WatchCall, WatchFields>): readonly Need[] {
-  return watched.map(({ bytes, isPrefix }) => ({
-    verb: 'read',
-    keys: isPrefix ? rangeOfPrefix(bytes) : bytes,
-  }));
 }

@@ -183,7 +183,7 @@ export const watchOperations = {
       query('key', 'A key to watch; up to 64 keys and prefixes.', { type: 'array', items: text }),
       query('prefix', 'Keys that begin so; an empty one is all.', { type: 'array', items: text }),
       query('values', 'With their values.', flag),
-      query('initial', 'First the state, as events, then `live`.', flag),
+      query('initial', 'First the state, as events, then `live`. Not with `wait`.', flag),
       query('since', 'A cursor: goes on where another watch was.', text),
       query('wait', 'Instead of a stream, one answer: after the first change, or so many seconds.', {
         type: 'integer',

@@ -1,5 +1,7 @@
 /** What those who watch read: server-sent events, or rows of a long poll. */
 import { Buffer } from 'node:buffer';
+import { problemReply } from '../../../platform/http/reply.js';
+import type { Reply } from '../../../platform/http/reply.js';
 import type { Change } from '../../watch/change.js';
 import { formatVersion } from '../../service/versions.js';
 import { valueFields } from '../../service/row-form.js';
@@ -12,6 +14,19 @@ export function changeRow(change: Change, hasValue: boolean): object {
   const type = contentType === '' ? {} : { type: contentType };
   const { version: last, ...first } = row;
   return { ...first, ...valueFields(value), ...type, version: last };
+}
+
+/** Returns the error response of a stream that has not begun, or of a long poll. */
+export function watchFailureReply(reason: 'historyGone' | 'unavailable'): Reply {
+  return reason === 'unavailable'
+    ? problemReply(
+        'unavailable',
+        'This worker cannot reach a quorum for the watched keys. Try another worker.',
+      )
+    : problemReply(
+        'history-gone',
+        'The history since the cursor was compacted. Start a new watch and read the keys again.',
+      );
 }
 
 /** `id`: a cursor, by which the client comes back. */

@@ -1,78 +1,64 @@
-/** `/v1/watch`: changes as they are committed, as a stream or one question at a time. */
+/** `/v1/watch`: committed changes, as server-sent events or by long polling. */
 import { KvorumError } from '../../../core/errors.js';
-import type { RingRecord } from '../../../core/ring/ring-record.js';
-import { errorReply, problemReply } from '../../../platform/http/reply.js';
 import type { Reply } from '../../../platform/http/reply.js';
-import { parseCursor } from '../../watch/cursor.js';
-import type { Positions } from '../../watch/cursor.js';
-import type { Client, Endpoint } from '../endpoint.js';
+import type { KvService } from '../../service/kv-service.js';
+import type { Caller } from '../../service/operation.js';
+import type { WatchCommand } from '../../service/watch/watch-command.js';
+import type { ApiMetrics } from '../api-metrics.js';
+import type { Endpoint } from '../endpoint.js';
 import type { RequestHead } from '../http/request-head.js';
-import type { RangeServices } from '../streaming-services.js';
 import type { SplitTarget } from '../key-path.js';
 import { LongPoll } from './long-poll.js';
-import { parseWatch, partitionsOf } from './watch-call.js';
-import type { WatchCall } from './watch-call.js';
+import { parseWatch } from './watch-call.js';
 import { WatchStream } from './watch-stream.js';
 
-const beatMs = 1_000;
-/** In beats. */
-const silenceEvery = 10;
-const cursorEvery = 60;
-const answerWithinBeats = 6;
+const tickMs = 1_000;
+const keepaliveTicks = 10;
+const idleCursorTicks = 60;
+const startTimeoutTicks = 6;
 
-export class WatchEndpoint implements Endpoint<WatchCall> {
+export class WatchEndpoint implements Endpoint<WatchCommand> {
   readonly bodyBytesMax = 0;
-  /** With the beat at which each began. */
+  /** The open streams, each with the tick at which it started. */
   private readonly streams = new Map<WatchStream, number>();
-  private beats = 0;
+  private ticks = 0;
   private timer: NodeJS.Timeout | null = null;
 
-  constructor(private readonly services: RangeServices) {}
+  constructor(private readonly services: { service: KvService; metrics: Pick<ApiMetrics, 'counted'> }) {}
 
   bodyTooLarge(): KvorumError {
     return new KvorumError('unexpected-body', 'GET takes no body.');
   }
 
-  accept(head: RequestHead, { query }: SplitTarget): WatchCall {
+  accept(head: RequestHead, { query }: SplitTarget): WatchCommand {
     return parseWatch(query, head.lastEventId);
   }
 
   perform(
     method: string,
-    call: WatchCall,
+    command: WatchCommand,
     _body: Uint8Array,
-    respond: (reply: Reply) => void,
-    client: Client,
+    send: (reply: Reply) => void,
+    caller: Caller,
   ): void {
-    const { store, metrics } = this.services;
-    const answer = (reply: Reply) => {
+    const { service, metrics } = this.services;
+    const respond = (reply: Reply) => {
       metrics.counted(method, reply.status);
-      respond(reply);
+      send(reply);
     };
-    const ring = store.ring();
-    if (ring === null) return answer(problemReply('unavailable', 'This worker has not received a ring yet.'));
-    try {
-      this.begin(call, ring, answer, client);
-    } catch (error) {
-      if (!(error instanceof KvorumError)) throw error;
-      answer(errorReply(error));
-    }
-  }
-
-  private begin(call: WatchCall, ring: RingRecord, respond: (reply: Reply) => void, client: Client): void {
-    const { clusterId, partitionCount } = ring;
-    const partitions = partitionsOf(call, partitionCount);
-    const since = positionsIn(call, ring, partitions);
-    const { store } = this.services;
-    const options = { store, call, clusterId, partitions, partitionCount, since, respond };
-    if (call.waitMs !== null) {
-      const poll = new LongPoll(options, call.waitMs);
-      client.whenBarred(() => poll.end());
+    if (command.waitMs !== null) {
+      const poll = new LongPoll({ ...service.watchScope(caller, command), respond }, command.waitMs);
+      caller.whenBarred(() => poll.end());
       return poll.start();
     }
-    const stream = new WatchStream({ ...options, closed: (closed) => this.closed(closed) });
-    this.streams.set(stream, this.beats);
-    this.timer ??= setInterval(() => this.beat(), beatMs);
+    const stream = new WatchStream({
+      hasValues: command.hasValues,
+      watch: (sink) => service.watch(caller, command, sink),
+      respond,
+      closed: (closed) => this.closed(closed),
+    });
+    this.streams.set(stream, this.ticks);
+    this.timer ??= setInterval(() => this.tick(), tickMs);
     stream.start();
   }
 
@@ -83,35 +69,15 @@ export class WatchEndpoint implements Endpoint<WatchCall> {
     this.timer = null;
   }
 
-  private beat(): void {
-    this.beats += 1;
-    for (const [stream, begunAt] of [...this.streams]) {
-      const age = this.beats - begunAt;
-      if (age === answerWithinBeats) stream.expire();
-      // Each byte would give it time anew, and the kernel keeps megabytes for a client that takes nothing.
-      if (!stream.isTaking) continue;
-      stream.tellCursor(age % cursorEvery === 0);
-      if (age % silenceEvery === 0) stream.tellSilence();
+  private tick(): void {
+    this.ticks += 1;
+    for (const [stream, startedAt] of [...this.streams]) {
+      const age = this.ticks - startedAt;
+      if (age === startTimeoutTicks) stream.timeOutStart();
+      // Each write would restart the write timeout of a client that has stopped reading.
+      if (!stream.isWritable) continue;
+      stream.sendCursor(age % idleCursorTicks === 0);
+      if (age % keepaliveTicks === 0) stream.sendKeepalive();
     }
   }
-}
-
-/** Epochs follow the clock, so no log begins with this. */
-const neverThere = { epoch: 1, seq: 1 };
-
-function positionsIn(
-  { since }: WatchCall,
-  { clusterId, partitionCount }: RingRecord,
-  partitions: readonly number[],
-): Positions | null {
-  if (since === '') return null;
-  const positions = parseCursor(since, clusterId, partitionCount);
-  // As where the history does not reach back: the client is told so, or the state anew.
-  if (positions === 'elsewhere') return new Map(partitions.map((partition) => [partition, neverThere]));
-  if (positions === null || partitions.some((partition) => !positions.has(partition)))
-    throw new KvorumError(
-      'malformed-query',
-      'The cursor is none, was cut short, or belongs to a watch of other keys.',
-    );
-  return positions;
 }

@@ -1,7 +1,7 @@
 /** Watching over real sockets: the test plays the store, and says what is committed. */
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from '@jest/globals';
 import { Change } from '../../../node/watch/change.js';
-import { formatCursor } from '../../../node/watch/cursor.js';
+import { formatCursor, parseCursor } from '../../../node/watch/cursor.js';
 import { checkReply, problemIn } from './contract.js';
 import type { MemoryStore } from './memory-store.js';
 import { RunningApi } from './running-api.js';
@@ -126,6 +126,25 @@ describe('a stream of changes', () => {
     await events.close();
   });
 
+  it.each(['since', 'Last-Event-ID'])('resets an initial watch whose %s was compacted', async (source) => {
+    await api.put('a', '1');
+    const cursor = formatCursor('test', 1, new Map([[0, { epoch: 3, seq: 1 }]]));
+    const response = await Promise.all([
+      source === 'since'
+        ? api.fetch(`/v1/watch?key=a&initial=true&since=${cursor}`)
+        : api.fetch('/v1/watch?key=a&initial=true', { headers: { [source]: cursor } }),
+      begun().then(({ sink }) => sink.gone()),
+    ]);
+    const events = new Events(response[0]);
+    const { event, id = '' } = await events.next();
+    expect(event).toBe('reset');
+    // A client that is disconnected before `live` is reset again.
+    expect(parseCursor(id, api.store.ring().clusterId, 1)).toBe('elsewhere');
+    (await begun(2)).sink.live();
+    expect(await events.next()).toMatchObject({ event: 'put', data: { key: 'a' } });
+    await events.close();
+  });
+
   it('says that something is missing, and ends', async () => {
     const [events, { sink }] = await open('key=a');
     await events.next();
@@ -162,6 +181,7 @@ describe('a stream of changes', () => {
     ['key=%00', 'bytes'],
     [Array.from({ length: 65 }, () => 'prefix=a').join('&'), '64'],
     ['key=a&wait=61', 'wait'],
+    ['key=a&wait=1&initial=true', 'initial'],
     ['key=a&values=maybe', 'values'],
     ['key=a&since=1.AAAA', 'cursor'],
     ['key=a&since=elsewhere', 'cursor'],

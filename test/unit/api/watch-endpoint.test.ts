@@ -3,6 +3,8 @@ import { expect, it, jest } from '@jest/globals';
 import type { Reply } from '../../../platform/http/reply.js';
 import { WatchEndpoint } from '../../../node/api/watch/watch-endpoint.js';
 import type { Store, WatchSink } from '../../../node/ports.js';
+import { KvService } from '../../../node/service/kv-service.js';
+import type { KvServiceOptions } from '../../../node/service/kv-service.js';
 import { Change } from '../../../node/watch/change.js';
 
 const bytes = (text: string) => new TextEncoder().encode(text);
@@ -20,8 +22,8 @@ it('a client that takes nothing is sent nothing more, so that its time runs out'
         return { ...watch, positions: () => positions };
       },
     } as unknown as Store;
-    const services = { store, metrics: { counted: () => undefined } };
-    const endpoint = new WatchEndpoint(services as unknown as ConstructorParameters<typeof WatchEndpoint>[0]);
+    const service = new KvService({ store, authorizer: null } as KvServiceOptions);
+    const endpoint = new WatchEndpoint({ service, metrics: { counted: () => undefined } });
     const watched = [{ text: 'a', isPrefix: false, bytes: bytes('a') }];
     const call = { type: 'watch', watched, hasValues: false, isInitial: false, since: '', waitMs: null };
     let takes = true;

@@ -1,0 +1,102 @@
+/**
+ * Lists the existing keys of a watch while its changes are paused. The listing is newer than the watch's
+ * positions, so it also records which of the following changes it already includes.
+ */
+import { keyText } from '../../../core/protocol/entry.js';
+import { placeAfter, rangeFrom, rangeOfPrefix } from '../../../core/protocol/key-range.js';
+import type { KeyRange } from '../../../core/protocol/key-range.js';
+import type { RangeRow } from '../../../core/protocol/range-read.js';
+import { partitionOf } from '../../../core/ring/hash.js';
+import { thresholds } from '../../../core/thresholds.js';
+import type { Change } from '../../watch/change.js';
+import type { Positions } from '../../watch/cursor.js';
+import { rangeQuery } from '../operations/list.js';
+import type { WatchScope } from './watch-command.js';
+
+const pageBytesMax = 256 * 1024;
+const retryDelayMs = 250;
+const retryTimeoutMs = 30_000;
+
+export interface ListingSink {
+  /** Returns false to pause the listing until `resume` is called. */
+  rows(rows: readonly RangeRow[]): boolean;
+  completed(): void;
+  failed(): void;
+}
+
+export class InitialListing {
+  isFinished = false;
+  /** The sequence numbers of the listed keys that are newer than the watch's positions. */
+  private readonly newer = new Map<string, number>();
+  /** The remaining ranges, each with the prefix that all of its keys share. */
+  private readonly ranges: { range: KeyRange; prefix: Uint8Array }[];
+  private isPaused = true;
+  private isReading = false;
+  private failingSince = Infinity;
+
+  /** The listing starts paused. */
+  constructor(
+    private readonly scope: WatchScope,
+    private readonly positions: Positions,
+    private readonly sink: ListingSink,
+  ) {
+    this.ranges = scope.call.watched.map(({ bytes, isPrefix }) => ({
+      range: isPrefix ? rangeOfPrefix(bytes) : { start: bytes, end: placeAfter(bytes) },
+      prefix: bytes,
+    }));
+  }
+
+  /** Returns true if the key was listed in the version of this change, or in a later one. */
+  includes({ key, version }: Change): boolean {
+    return this.newer.size > 0 && version.seq <= (this.newer.get(keyText(key)) ?? -1);
+  }
+
+  resume(): void {
+    this.isPaused = false;
+    this.readPage();
+  }
+
+  stop(): void {
+    this.isFinished = true;
+  }
+
+  private readPage(): void {
+    const [next] = this.ranges;
+    if (this.isFinished || this.isPaused || this.isReading) return;
+    if (next === undefined) {
+      this.isFinished = true;
+      return this.sink.completed();
+    }
+    this.isReading = true;
+    const { store, call } = this.scope;
+    const { range, prefix } = next;
+    const query = rangeQuery(range, thresholds.watchListingRows, call.hasValues ? 'values' : 'keys');
+    store.list({ ...query, prefix, bytesMax: pageBytesMax }, (result) => {
+      this.isReading = false;
+      if (this.isFinished) return;
+      if (result.type !== 'found') return this.retry();
+      this.failingSince = Infinity;
+      this.ranges.shift();
+      if (result.next !== null) this.ranges.unshift({ range: rangeFrom(range, result.next, false), prefix });
+      for (const row of result.rows) this.record(row);
+      if (result.rows.length > 0 && !this.sink.rows(result.rows)) this.isPaused = true;
+      this.readPage();
+    });
+  }
+
+  private record({ key, version }: RangeRow): void {
+    const from = this.positions.get(partitionOf(key, this.scope.partitionCount))?.seq ?? 0;
+    if (version !== null && version.seq > from) this.newer.set(keyText(key), version.seq);
+  }
+
+  private retry(): void {
+    const { clock, timers } = this.scope;
+    this.failingSince = Math.min(this.failingSince, clock.now());
+    if (clock.now() - this.failingSince <= retryTimeoutMs) {
+      timers.after(retryDelayMs, () => this.readPage());
+      return;
+    }
+    this.isFinished = true;
+    this.sink.failed();
+  }
+}
