@@ -67,10 +67,7 @@ export interface Api {
    * more.
    */
   recheck(): void;
-  /**
-   * Takes no new connections and waits for the requests under way; whatever is left after `timeoutMs` is cut
-   * off.
-   */
+  /** Stops listening and drains the connections. Those still open after `timeoutMs` are aborted. */
   close(timeoutMs: number): Promise<void>;
 }
 

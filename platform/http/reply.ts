@@ -22,6 +22,8 @@ export interface Reply {
 
 /** Writes a body that is long, or has no end: an export, a watch. */
 export interface ReplySource {
+  /** True if the body is valid wherever it ends, as for a watch. False if it must be complete. */
+  readonly isEndless: boolean;
   /** The head has been written. `output` is good until it is ended or `stopped` is called. */
   begin(output: ReplyOutput): void;
   /** The client has taken what was written: there is room for more. */

@@ -88,15 +88,16 @@ export class Connection {
     return this.deadline;
   }
 
-  /** Ends it now if it is idle; else with the next reply. */
-  finish(): void {
+  /** Closes the connection after the current response; with `closeIdle`, immediately if there is none. */
+  finish({ closeIdle }: { closeIdle: boolean }): void {
     this.isKept = false;
-    if (this.isIdle) this.close();
-    else this.stream?.stop();
+    if (this.isIdle && closeIdle) this.close();
+    else if (this.stream?.isEndless === true) this.stream.stop();
   }
 
   destroy(): void {
-    this.socket.destroy();
+    if (this.stream === null) this.socket.destroy();
+    else this.stream.abort();
   }
 
   /** Somebody has other rights: what goes on for long ends if its client may not have it any more. */
@@ -152,8 +153,7 @@ export class Connection {
     this.context.closed(this);
   };
 
-  /** The client has taken nothing for as long as it may. Each byte gives it that time anew. */
-  /** A plain end would leave the kernel with all that the client has not taken. */
+  /** Handles a write timeout. A reset also frees the unsent data that the kernel holds. */
   private readonly onStandstill = (): void => {
     this.socket.resetAndDestroy();
   };

@@ -68,9 +68,14 @@ export class ReplyStream implements ReplyOutput {
     this.ended();
   }
 
+  /** Resets the connection. An HTTP/1.0 client would mistake an orderly close for the end of the body. */
   abort(): void {
-    this.isOpen = false;
-    this.socket.destroy();
+    this.abandon();
+    this.socket.resetAndDestroy();
+  }
+
+  get isEndless(): boolean {
+    return this.source.isEndless;
   }
 
   /** The client has taken what was written. */
@@ -79,9 +84,10 @@ export class ReplyStream implements ReplyOutput {
     if (this.isOpen) this.source.drained();
   }
 
-  /** The worker stops: the client is told that this is the end, and can go on elsewhere. */
+  /** Stops the response early. An endless stream ends normally; a finite one fails as a transfer error. */
   stop(): void {
     if (!this.isOpen) return;
+    if (!this.isEndless) return this.abort();
     this.source.stopped();
     this.end();
   }

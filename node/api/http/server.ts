@@ -6,6 +6,7 @@ import { createServer as createHttpServer } from 'node:http';
 import type { RequestListener } from 'node:http';
 import { createServer } from 'node:net';
 import type { Server, Socket } from 'node:net';
+import { setImmediate as nextPoll, setTimeout as sleep } from 'node:timers/promises';
 import { KvorumError } from '../../../core/errors.js';
 import type { BrowserGuard } from '../../../platform/http/browser-guard.js';
 import type { LocalDoor } from '../../../platform/http/pod-door.js';
@@ -50,6 +51,10 @@ export interface HttpServerOptions {
 const sweepMs = 250;
 /** For those who come when nobody is idle: they are told so, or asked for something else than a key. */
 const spareConnections = 256;
+/** At shutdown, the listener closes once no client has connected for this long. */
+const quietMs = 50;
+/** At shutdown, the maximum time to wait for such a pause, and then for requests on idle connections. */
+const graceMsMax = 500;
 
 export class HttpServer {
   readonly server: Server;
@@ -62,8 +67,12 @@ export class HttpServer {
   private buffered = 0;
   private leaving = false;
   private stopSweeping: (() => void) | null = null;
-  /** Set while closing: called when the last connection is gone. */
-  private emptied: (() => void) | null = null;
+  /** The number of connections accepted so far. */
+  private accepted = 0;
+  private isStoppingListener = false;
+  private isPastGrace = false;
+  /** Called when the last connection has closed. */
+  private readonly onEmpty = new Set<() => void>();
 
   constructor(private readonly options: HttpServerOptions) {
     this.writer = new ReplyWriter(options.clock, options.bounds.idleMs);
@@ -87,6 +96,7 @@ export class HttpServer {
     });
     this.server = createServer({ allowHalfOpen: true, noDelay: true }, (socket) => this.accept(socket));
     this.server.maxConnections = options.bounds.connectionsMax + spareConnections;
+    this.server.on('connection', () => (this.accepted += 1));
     this.server.on('drop', () => options.crowded('refused'));
     options.gate?.onChange(() => this.recheck());
   }
@@ -94,10 +104,6 @@ export class HttpServer {
   /** Who may come, or how, is another than before. */
   recheck(): void {
     for (const connection of [...this.connections]) connection.recheck();
-  }
-
-  get isLeaving(): boolean {
-    return this.leaving;
   }
 
   /** Those for keys; one for anything else ends with its reply. */
@@ -109,25 +115,61 @@ export class HttpServer {
     this.leaving = true;
   }
 
-  close(timeoutMs: number): Promise<void> {
+  /**
+   * Shuts down gracefully: stops listening, then drains the accepted connections. Each client gets a response
+   * or a refused connection. Connections that are still open after `timeoutMs` are aborted.
+   */
+  async close(timeoutMs: number): Promise<void> {
+    const graceMs = Math.min(graceMsMax, timeoutMs / 10);
+    await this.stopListening(graceMs);
     this.leaving = true;
-    return new Promise((resolve) => {
-      const timer = setTimeout(() => this.destroyAll(), timeoutMs);
-      this.emptied = () => {
-        clearTimeout(timer);
-        this.stopSweeping?.();
-        resolve();
-      };
-      this.server.close();
-      this.handshakes.end();
-      for (const connection of [...this.connections]) connection.finish();
-      this.checkEmptied();
-    });
-  }
-
-  private destroyAll(): void {
+    // A request may already be in transit on a connection that looks idle.
+    for (const connection of [...this.connections]) connection.finish({ closeIdle: false });
+    await this.untilEmpty(graceMs);
+    this.isPastGrace = true;
+    this.handshakes.end();
+    for (const connection of [...this.connections]) connection.finish({ closeIdle: true });
+    await this.untilEmpty(timeoutMs - 2 * graceMs);
     for (const connection of [...this.connections]) connection.destroy();
     for (const socket of [...this.handedOver]) socket.destroy();
+    await this.untilEmpty(graceMsMax);
+    this.stopSweeping?.();
+  }
+
+  /**
+   * Closes the listener when its accept queue is empty, because the kernel resets the connections in that
+   * queue. Responses omit `Connection: close` meanwhile, so that keep-alive clients stop reconnecting.
+   */
+  private async stopListening(limitMs: number): Promise<void> {
+    const giveUpAt = this.options.clock.now() + limitMs;
+    this.isStoppingListener = true;
+    let before: number;
+    do {
+      before = this.accepted;
+      await sleep(Math.min(quietMs, limitMs));
+      await nextPoll();
+    } while (this.accepted > before && this.options.clock.now() < giveUpAt);
+    // Node.js accepts one queued connection per event loop iteration.
+    for (let polls = 0; polls < spareConnections && this.accepted > before; polls += 1) {
+      before = this.accepted;
+      await nextPoll();
+    }
+    this.server.close();
+    this.isStoppingListener = false;
+  }
+
+  /** Resolves when no connection is left, or after `limitMs`. */
+  private untilEmpty(limitMs: number): Promise<void> {
+    return new Promise((resolve) => {
+      const done = () => {
+        clearTimeout(timer);
+        this.onEmpty.delete(done);
+        resolve();
+      };
+      const timer = setTimeout(done, limitMs);
+      this.onEmpty.add(done);
+      this.checkEmptied();
+    });
   }
 
   /** Streams have a bound of their own, and never make way. */
@@ -170,18 +212,19 @@ export class HttpServer {
       bounds,
       writer: this.writer,
       now: () => clock.now(),
-      isLeaving: () => this.leaving,
+      isLeaving: () => this.leaving && !this.isStoppingListener,
       failed: (request) => this.options.failed(request),
       refused: (method, status) => this.options.refused(method, status),
       memory: this.bodyMemory(),
       handOver: (socket, unread) => this.handOver(socket, unread),
       secure: (socket, unread) => {
-        if (this.emptied === null) this.handshakes.begin(socket, unread);
-        else socket.destroy();
+        if (this.isPastGrace) socket.destroy();
+        else this.handshakes.begin(socket, unread);
       },
       closed: (connection) => {
         this.connections.delete(connection);
-        this.checkEmptied();
+        // Deferred, because the socket may be about to be handed over.
+        if (this.onEmpty.size > 0) queueMicrotask(() => this.checkEmptied());
       },
     };
   }
@@ -223,6 +266,7 @@ export class HttpServer {
   }
 
   private checkEmptied(): void {
-    if (this.connections.size === 0 && this.handedOver.size === 0) this.emptied?.();
+    if (this.connections.size + this.handedOver.size + this.handshakes.count > 0) return;
+    for (const done of [...this.onEmpty]) done();
   }
 }

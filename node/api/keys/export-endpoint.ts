@@ -69,6 +69,7 @@ export class ExportEndpoint implements Endpoint<ExportCall> {
 }
 
 class Export implements ReplySource {
+  readonly isEndless = false;
   private output: ReplyOutput | null = null;
   private rows = 0;
   /** Written next; null while one is being read. */

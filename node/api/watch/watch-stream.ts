@@ -30,6 +30,7 @@ const headers = [
 ];
 
 export class WatchStream implements ChangeSink, ReplySource {
+  readonly isEndless = true;
   /** False while the socket's buffer is full. */
   isWritable = true;
   private readonly watch: ChangeStream;

@@ -182,15 +182,13 @@ describe('once a right is taken away', () => {
     expect(watch.isStopped).toBe(true);
   });
 
-  it('an export ends, and is not whole', async () => {
+  it('aborts an export with a transfer error', async () => {
     const row = { version: { epoch: 3, seq: 1 }, contentType: '', value: Buffer.from('x') };
     for (let number = 0; number < 2_500; number += 1) api.store.rows.set(`shop/${number}`, row);
     const response = await get('/v1/export?prefix=shop/', bearer(shop));
     api.store.held = [];
     revoke();
-    const text = await response.text();
-    expect(text).toContain('"key":"shop/0"');
-    expect(text).not.toContain('"end":true');
+    await expect(response.text()).rejects.toThrow();
     api.store.release();
   });
 
