@@ -1,138 +1,90 @@
-/** `export`, `import` and `verify`: keys out of a store, back in, and compared. */
-import { performRows } from '../client/batch-rows.js';
-import type { OperationRow, ResultRow } from '../client/batch-rows.js';
-import { KvorumError, UnknownOutcomeError } from '../client/index.js';
-import { storeOf as partsOf } from '../client/json-call.js';
-import { rowsOf } from '../client/list.js';
+/** The commands `export`, `import` and `verify`. The client library implements the file format. */
+import { exportKeys, importKeys, InvalidRequestError, verifyExport } from '../client/index.js';
+import type { Difference, ImportResult } from '../client/index.js';
 import type { Ending } from './exit-codes.js';
-import { checkFile, rowsIn, UnfitFileError, withFile } from './export-file.js';
-import type { FileRow } from './export-file.js';
+import { readInput, Spool } from './input-file.js';
 import { say, writeData, writeJson } from './output.js';
 import { longPatience } from './patience.js';
 import { storeOf } from './store-options.js';
 import type { StoreOptions } from './store-options.js';
 import { argumentText } from './value-source.js';
 
-export interface ImportOptions extends StoreOptions {
+export interface ExportCommandOptions extends StoreOptions {
+  omitExpiring?: true;
+}
+
+export interface ImportCommandOptions extends StoreOptions {
   partial?: true;
 }
 
-export interface VerifyOptions extends ImportOptions {
+export interface VerifyCommandOptions extends ImportCommandOptions {
   live?: true;
 }
 
-const rowsMax = 1_000;
-const lengthMax = 2 ** 20;
-const absent = 404;
-const tooLarge = 413;
-
-/** A page after the other, each tried anew where a worker fails. */
-export async function exportKeys(prefix: string, options: StoreOptions): Promise<Ending> {
+/** Writes an export to stdout. */
+export async function runExport(prefix: string, options: ExportCommandOptions): Promise<Ending> {
+  const wanted = { prefix: argumentText(prefix), omitExpiring: options.omitExpiring };
   const timeoutMs = await longPatience(options);
-  let rows = 0;
-  let lines: string[] = [];
-  const wanted = { prefix: argumentText(prefix), values: 'true', timeoutMs };
-  for await (const row of rowsOf(storeOf(options), wanted)) {
-    rows += 1;
-    lines.push(`${JSON.stringify(row)}\n`);
-    if (lines.length < rowsMax) continue;
-    await writeData(lines.join(''));
-    lines = [];
-  }
-  await writeData(`${lines.join('')}${JSON.stringify({ end: true, rows })}\n`);
+  for await (const text of exportKeys(storeOf(options), { ...wanted, timeoutMs })) await writeData(text);
   return 'done';
 }
 
-export function importKeys(name: string, options: ImportOptions): Promise<Ending> {
-  return withFile(name, (file) =>
-    fitting(name, async () => {
-      await checkFile(file, options.partial === true);
-      const stored = await storeRows(file, options);
-      if (options.output === 'json') await writeJson({ rows: stored });
-      else say(`${stored} rows are stored`);
-      return 'done';
-    }),
-  );
-}
-
-async function storeRows(file: string, options: StoreOptions): Promise<number> {
-  const store = partsOf(storeOf(options));
-  const timeoutMs = await longPatience(options);
-  let stored = 0;
+/** Validates a file while copying it, and then imports the copy. Nothing of an invalid file is stored. */
+export async function runImport(name: string, options: ImportCommandOptions): Promise<Ending> {
+  const { partial } = options;
+  const spool = await Spool.create();
   try {
-    for await (const part of rowsIn(file, rowsMax, lengthMax)) {
-      const operations = part.map(({ key, value, base64, type, deleted = false }): OperationRow => {
-        if (deleted) return { op: 'delete', key };
-        const form = value === undefined ? { base64: base64 ?? '' } : { value };
-        return { op: 'put', key, ...form, ...(type === undefined ? {} : { type }) };
-      });
-      for await (const result of performRows(store, operations, { timeoutMs }))
-        if (result.status > 0) stored += 1;
-    }
-    return stored;
+    await verifyExport(spool.record(readInput(name)), { partial });
+    const timeoutMs = await longPatience(options);
+    await reportImport(await importKeys(storeOf(options), spool.replay(), { partial, timeoutMs }), options);
+    return 'done';
   } catch (error) {
-    if (stored === 0 || !(error instanceof KvorumError)) throw error;
-    const message = `${stored} rows are stored; importing the file again does no harm. ${error.message}`;
-    throw new UnknownOutcomeError(message, { code: error.code, applied: 'unknown', cause: error });
+    if (!isInvalidExport(error)) throw error;
+    say(`${name}: ${error.message} Nothing was stored.`);
+    return 'no';
+  } finally {
+    await spool.close();
   }
 }
 
-export function verify(name: string, options: VerifyOptions): Promise<Ending> {
-  return withFile(name, (file) =>
-    fitting(name, async () => {
-      const rows = await checkFile(file, options.partial === true);
-      const different = options.live === true ? await differences(file, options) : 0;
-      if (options.output === 'json') await writeJson({ rows, different });
-      else
-        say(
-          `${name} is whole: ${rows} rows${different > 0 ? `, ${different} of them not in the store` : ''}`,
-        );
-      return different > 0 ? 'no' : 'done';
-    }),
-  );
+async function reportImport(result: ImportResult, options: StoreOptions): Promise<void> {
+  const { rows, expired, ownerless, conflicts } = result;
+  if (options.output === 'json') return writeJson({ rows, expired, ownerless, conflicts });
+  say(`${rows} rows are stored`);
+  if (expired > 0) say(`${expired} rows were skipped because they have expired`);
+  if (ownerless > 0) say(`${ownerless} dependent rows were skipped because their owner does not exist`);
+  if (conflicts > 0) say(`${conflicts} rows were skipped because their condition did not hold`);
 }
 
-/** How many rows the store has not, or not so. Their keys are told. */
-async function differences(file: string, options: StoreOptions): Promise<number> {
-  const store = partsOf(storeOf(options));
-  const timeoutMs = await longPatience(options);
-  let different = 0;
-  for await (const part of rowsIn(file, rowsMax, lengthMax)) {
-    const wanted = part.map(({ key }) => ({ op: 'get', key }));
-    let at = 0;
-    for await (const found of performRows(store, wanted, { timeoutMs })) {
-      const row = part[at];
-      at += 1;
-      if (row === undefined || (await isAsIn(row, found, store))) continue;
-      different += 1;
-      say(`${JSON.stringify(row.key)} is ${found.status === absent ? 'absent' : 'different'}`);
-    }
-  }
-  return different;
-}
+const differenceTexts: Record<Difference, string> = {
+  absent: 'is absent',
+  different: 'is different',
+  permanent: 'has no TTL in the cluster',
+};
 
-/** A value that did not fit into the answer with others is asked for alone. */
-async function isAsIn(row: FileRow, found: ResultRow, store: ReturnType<typeof partsOf>): Promise<boolean> {
-  if (found.status === tooLarge) {
-    for await (const alone of performRows(store, [{ op: 'get', key: row.key }], {})) {
-      if (alone.status !== tooLarge) return isAsIn(row, alone, store);
-    }
-  }
-  if (row.deleted === true || found.status === absent) return row.deleted === true && found.status === absent;
-  return bytesIn(row).equals(bytesIn(found)) && (row.type ?? '') === (found.type ?? '');
-}
-
-function bytesIn({ value, base64 = '' }: Pick<FileRow, 'value' | 'base64'>): Buffer {
-  return value === undefined ? Buffer.from(base64, 'base64') : Buffer.from(value);
-}
-
-/** A file that is not whole is an answer: no. */
-async function fitting(name: string, work: () => Promise<Ending>): Promise<Ending> {
+/** Validates a file. With `--live`, also compares it with the cluster. */
+export async function runVerify(name: string, options: VerifyCommandOptions): Promise<Ending> {
+  const live = options.live && { against: storeOf(options), timeoutMs: await longPatience(options) };
   try {
-    return await work();
+    const result = await verifyExport(readInput(name), {
+      ...live,
+      partial: options.partial,
+      onDifference: (key, difference) => say(`${JSON.stringify(key)} ${differenceTexts[difference]}`),
+    });
+    const { rows, expired, different } = result;
+    const counts = [`${rows} rows`];
+    if (expired > 0) counts.push(`${expired} expired`);
+    if (live !== undefined) counts.push(`${different} differ from the cluster`);
+    if (options.output === 'json') await writeJson(result);
+    else say(`${name} is valid: ${counts.join(', ')}`);
+    return different > 0 ? 'no' : 'done';
   } catch (error) {
-    if (!(error instanceof UnfitFileError)) throw error;
-    say(`${name} is not taken: ${error.message}`);
+    if (!isInvalidExport(error)) throw error;
+    say(`${name}: ${error.message}`);
     return 'no';
   }
+}
+
+function isInvalidExport(error: unknown): error is InvalidRequestError {
+  return error instanceof InvalidRequestError && error.code === 'invalid-export';
 }

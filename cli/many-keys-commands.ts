@@ -1,10 +1,11 @@
 /** `ls`, `incr` and `txn`. */
-import { createReadStream } from 'node:fs';
-import { text } from 'node:stream/consumers';
+import { isUtf8 } from 'node:buffer';
+import { buffer } from 'node:stream/consumers';
 import { ask, storeOf as partsOf } from '../client/json-call.js';
 import { increment, listKeys } from '../client/index.js';
 import { UsageError } from './exit-codes.js';
 import type { Ending } from './exit-codes.js';
+import { readInput } from './input-file.js';
 import { patiently, writeData, writeJson } from './output.js';
 import { storeOf } from './store-options.js';
 import type { StoreOptions } from './store-options.js';
@@ -54,11 +55,9 @@ export async function txn(file: string, options: StoreOptions): Promise<Ending> 
 }
 
 async function contentOf(file: string): Promise<string> {
-  try {
-    return await text(file === '-' ? process.stdin : createReadStream(file));
-  } catch (error) {
-    throw new UsageError(`${file} cannot be read: ${(error as Error).message}`, { cause: error });
-  }
+  const bytes = await buffer(readInput(file));
+  if (!isUtf8(bytes)) throw new UsageError(`${file} is not valid UTF-8; use base64 for binary values`);
+  return new TextDecoder().decode(bytes);
 }
 
 function jsonIn(source: string, file: string): object {

@@ -4,8 +4,8 @@ import type { Command } from 'commander';
 import { backup, isBackupPlace, verifyBackups } from './backup-command.js';
 import type { BackupCommandOptions, VerifyBackupOptions } from './backup-command.js';
 import { makeBackupKey } from './backup-key-command.js';
-import { exportKeys, importKeys, verify } from './file-commands.js';
-import type { ImportOptions, VerifyOptions } from './file-commands.js';
+import { runExport, runImport, runVerify } from './file-commands.js';
+import type { ExportCommandOptions, ImportCommandOptions, VerifyCommandOptions } from './file-commands.js';
 import { history, undo } from './history-commands.js';
 import type { HistoryCommandOptions, UndoCommandOptions } from './history-commands.js';
 import { lock } from './lock-command.js';
@@ -45,18 +45,19 @@ export function addListCommands(program: Command, run: Run): void {
     );
   program
     .command('export')
-    .description('write keys and values to stdout, one in each line')
+    .description('write keys, values and expiry times to stdout, one key per line')
     .argument('[PREFIX]', prefixText, '')
+    .option('--omit-expiring', 'omit keys with a TTL and dependent keys')
     .action((prefix: string, _options, command: Command) =>
-      run(false, () => exportKeys(prefix, command.optsWithGlobals<StoreOptions>())),
+      run(false, () => runExport(prefix, command.optsWithGlobals<ExportCommandOptions>())),
     );
   program
     .command('import')
-    .description('store what `export` has written; of half a file nothing')
+    .description('import keys from an export file; an invalid or truncated file is rejected')
     .argument('<FILE>', fileText)
     .option('--partial', partialText)
     .action((file: string, _options, command: Command) =>
-      run(true, () => importKeys(file, command.optsWithGlobals<ImportOptions>())),
+      run(true, () => runImport(file, command.optsWithGlobals<ImportCommandOptions>())),
     );
   program
     .command('verify')
@@ -74,7 +75,7 @@ export function addListCommands(program: Command, run: Run): void {
       run(false, () =>
         isBackupPlace(file)
           ? verifyBackups(file, command.optsWithGlobals<VerifyBackupOptions>())
-          : verify(file, command.optsWithGlobals<VerifyOptions>()),
+          : runVerify(file, command.optsWithGlobals<VerifyCommandOptions>()),
       ),
     );
 }

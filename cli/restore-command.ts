@@ -6,8 +6,8 @@ import { existsSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
-import { ask, storeOf as partsOf } from '../client/json-call.js';
-import { InvalidRequestError, KvorumError, UnknownOutcomeError } from '../client/index.js';
+import { importKeys, KvorumError, UnknownOutcomeError } from '../client/index.js';
+import type { Collection, ImportResult } from '../client/index.js';
 import { identityProblem, passIdentityOn } from '../platform/configuration/backup-identity-setting.js';
 import { KeyReader, KeyReaderFailure } from '../platform/restore/key-reader.js';
 import type { KeyPart, ReturnedRow } from '../platform/restore/key-reader.js';
@@ -33,15 +33,7 @@ export interface RestoreKeysOptions extends StoreOptions {
   dryRun?: true;
 }
 
-/** What `/v1/import` tells. */
-interface Imported {
-  created: number;
-  replaced: number;
-  equal: number;
-  kept: number;
-  ownerless: number;
-  some: Record<'created' | 'replaced' | 'kept', string[]>;
-}
+type Imported = Omit<ImportResult, 'rows' | 'expired' | 'conflicts'>;
 
 const program = path.resolve(import.meta.dirname, '../node/restore/key-reader.js');
 const namedMax = 3;
@@ -85,14 +77,14 @@ class KeyRestore {
     some: { created: [], replaced: [], kept: [] },
   };
 
-  private readonly into: ReturnType<typeof partsOf>;
+  private readonly into: Collection<unknown>;
   private timeoutMs = 0;
 
   constructor(
     private readonly reader: KeyReader,
     private readonly options: RestoreKeysOptions,
   ) {
-    this.into = partsOf(storeOf(options));
+    this.into = storeOf(options);
   }
 
   async run(prefix: string, target: string): Promise<Ending> {
@@ -135,13 +127,15 @@ class KeyRestore {
   }
 
   private async send(rows: readonly ReturnedRow[]): Promise<Imported> {
-    const { existing, dryRun = false } = this.options;
-    const target = `/v1/import?partial=true&existing=${existing}&dryRun=${dryRun}`;
-    const lines = rows.map((row) => `${JSON.stringify(row)}\n`).join('');
-    const { timeoutMs } = this;
-    const call = { method: 'POST', target, lines, field: 'some', timeoutMs } as const;
+    const { existing, dryRun } = this.options;
+    const lines = rows.map((row) => `${JSON.stringify(row)}\n`);
     try {
-      return await ask<Imported>(this.into, call).catch(asRejectedBatch);
+      return await importKeys(this.into, lines, {
+        partial: true,
+        existing,
+        dryRun,
+        timeoutMs: this.timeoutMs,
+      });
     } catch (error) {
       throw error instanceof KvorumError ? this.interrupted(error, error.code) : error;
     }
@@ -166,17 +160,6 @@ class KeyRestore {
     say(`it has no key that begins with ${JSON.stringify(prefix)}: --at TIME takes an older backup`);
     return 'no';
   }
-}
-
-/**
- * Rethrows an error of an import. A rejected import has an unknown outcome in general, but a worker validates
- * a batch of this size completely before it writes.
- */
-function asRejectedBatch(error: unknown): never {
-  if (!(error instanceof KvorumError) || error.code !== 'import-refused') throw error;
-  const [reason = ''] = error.message.split(' (400 import-refused)');
-  const context = { code: error.code, applied: 'nothing', cause: error } as const;
-  throw new InvalidRequestError(`The cluster rejected a batch of keys: ${reason}`, context);
 }
 
 function showProgress(done: number, partitions: number): void {

@@ -24,11 +24,16 @@ export {
   UnsupportedError,
 } from './errors.js';
 export type { Applied } from './errors.js';
+export type { ExportSource } from './export-format.js';
+export { exportKeys } from './export-keys.js';
+export type { ExportOptions } from './export-keys.js';
 export type { Fetch } from './fetch.js';
 export { history, undo } from './history.js';
 export type { PastVersion, UndoOptions, Undone } from './history.js';
 export { explain, inspect, whoami } from './inspect.js';
 export type { Identity, InspectedEntry, InspectOptions, Placement } from './inspect.js';
+export { importKeys } from './import-keys.js';
+export type { ImportOptions, ImportResult } from './import-keys.js';
 export { count, list, listKeys } from './list.js';
 export type { ListedKey, ListKeysOptions, ListOptions } from './list.js';
 export { withLock } from './lock.js';
@@ -44,5 +49,7 @@ export type { Token } from './token-source.js';
 export { transaction } from './transaction.js';
 export type { Transaction } from './transaction.js';
 export type { CallOptions } from './transport.js';
+export { verifyExport } from './verify-export.js';
+export type { Difference, VerifyOptions, VerifyResult } from './verify-export.js';
 export { watch, watchKeys } from './watch.js';
 export type { Change, KeyChange, Watch, WatchKeysOptions, WatchOptions } from './watch.js';

@@ -3,6 +3,7 @@ import { bytesOfBase64 } from './base64.js';
 import type { FetchInit } from './fetch.js';
 import { answerOf, bytesOf, keyProblem, numberIn, problem, shown } from './memory-answer.js';
 import type { Addition, MemoryAnswer } from './memory-answer.js';
+import { exportRows, importRows } from './memory-export.js';
 import { listVersions } from './memory-history.js';
 import { claimJob, jobKey } from './memory-queue.js';
 import type { MemoryChange, MemoryRow, MemoryTable } from './memory-table.js';
@@ -39,7 +40,9 @@ interface Transaction {
 export const manyKeys: Record<string, Answering | undefined> = {
   '/v1/batch': performBatch,
   '/v1/claim': claimJob,
+  '/v1/export': exportRows,
   '/v1/history': listVersions,
+  '/v1/import': importRows,
   '/v1/keys': listKeys,
   '/v1/txn': transact,
   '/v1/watch': waitForChanges,

@@ -50,6 +50,8 @@ export const ruleTexts = {
   'renewal-only-extends': 'a renewal extends an existing TTL or claim, and never makes a key expire',
   'retry-returns-first-result':
     'a retried put with a TTL returns its first result, unless it acquires a lock',
+  'expiry-matches-version':
+    'a listing reports a key as permanent only if the listed version has no expiry time',
   'one-holder-for-a-job': 'a job that somebody holds is handed out to nobody else, whoever was primary then',
   'claims-are-versions':
     'a job has another version with each claim, so nobody finishes it who does not hold it',

@@ -54,7 +54,7 @@ export const keyRestoreReport = struct({
   partitions: u32,
   done: u32,
   /** Since this run began. `ended`: their time is over. For the others see
-   * `node/api/import/compared-rows.ts`. */
+   * `node/service/import/row-writer.ts`. */
   counts: struct({
     created: position,
     replaced: position,

@@ -1,12 +1,11 @@
 /** Every request of the API that is authorized. `access/needs.ts` returns the permissions for each. */
-import type { Operation } from '../../core/protocol/operation.js';
 import type { Command } from '../service/commands.js';
 import type { WatchCommand } from '../service/watch/watch-command.js';
-import type { ExportCall } from './keys/export-endpoint.js';
+import type { RowRequest } from '../service/import/import-file.js';
 import type { ClaimCall } from './queues/claim-call.js';
 
 /** An import itself names no key: each of its rows is a call of its own. */
-export type ImportCall = { type: 'import' } | { type: 'row'; operation: Operation };
+export type ImportCall = { type: 'import' } | RowRequest;
 
 export type ViewCall =
   /** Of the store, without a key. */
@@ -14,4 +13,4 @@ export type ViewCall =
   /** Where a key lives. `isOwn`: as another worker asks for its client. */
   | { type: 'explain'; key: Uint8Array; isOwn: boolean };
 
-export type Call = Command | ExportCall | WatchCommand | ClaimCall | ImportCall | ViewCall;
+export type Call = Command | WatchCommand | ClaimCall | ImportCall | ViewCall;

@@ -66,7 +66,11 @@ export const dataRoutes: readonly DataRoute[] = [
   },
   { path: '/v1/claim', contract: claimOperations, endpoint: (services) => new ClaimEndpoint(services) },
   { path: '/v1/watch', contract: watchOperations, endpoint: (services) => new WatchEndpoint(services) },
-  { path: '/v1/export', contract: exportOperations, endpoint: (services) => new ExportEndpoint(services) },
+  {
+    path: '/v1/export',
+    contract: exportOperations,
+    endpoint: ({ service, clock }) => new ExportEndpoint(service, clock),
+  },
   {
     path: '/v1/history',
     contract: historyOperations,

@@ -12,7 +12,10 @@ export function checkIdempotencyKey(idempotencyKey: string | null, lengthMax = 2
 }
 
 /** Throws `malformed-header` if a write has a condition that it would otherwise ignore. */
-export function rejectConditions({ ifMatch, ifNoneMatch }: RequestHead): void {
+export function rejectConditions({
+  ifMatch,
+  ifNoneMatch,
+}: Pick<RequestHead, 'ifMatch' | 'ifNoneMatch'>): void {
   if (ifMatch === null && ifNoneMatch === null) return;
   const name = ifMatch === null ? 'If-None-Match' : 'If-Match';
   throw new KvorumError('malformed-header', `Nothing was applied: ${name} does not apply to this request.`);

@@ -5,7 +5,6 @@
 import express from 'express';
 import type { Express, Request, Response } from 'express';
 import { KvorumError } from '../../core/errors.js';
-import type { Limits } from '../../core/limits.js';
 import type { BrowserGuard } from '../../platform/http/browser-guard.js';
 import type { LocalDoor } from '../../platform/http/pod-door.js';
 import type { RequestFaults } from '../../platform/http/request-faults.js';
@@ -20,7 +19,7 @@ import { addProbeRoutes, answerPages, answerUnknown, get, json } from '../../pla
 import type { Probes } from '../../platform/http/probe-routes.js';
 import { readableJson } from '../../platform/http/readable-json.js';
 import { requestIdField } from '../../platform/http/reply.js';
-import type { Store } from '../ports.js';
+import type { KvService } from '../service/kv-service.js';
 import { addDataBrowser, dataBrowserPath } from './data-browser.js';
 import { addImportRoute, importParameters, importPath } from './import/import-route.js';
 import { usableRequestId } from './request-identity.js';
@@ -36,8 +35,7 @@ export interface ViewsOptions {
   keyBytesMax: number;
   faults: RequestFaults;
   guard: BrowserGuard;
-  store: Store;
-  limits: Limits;
+  service: KvService;
   gate: Gate | null;
   /** Where the controller shows the store; null if nobody said. */
   livePage?: string | null;

@@ -91,7 +91,7 @@ export interface BatchAnswers {
 
 /** A {@link KeyOrderedRun} of store operations. */
 export class Batch extends KeyOrderedRun<Operation> {
-  constructor(store: Store, operations: readonly Operation[], answers: BatchAnswers) {
+  constructor(store: Pick<Store, 'read' | 'write'>, operations: readonly Operation[], answers: BatchAnswers) {
     super(operations, {
       keyOf: (operation) => (operation.keyText ??= keyText(operation.key)),
       weightOf: (operation) => ('type' in operation ? 1 : readWeight),

@@ -17,9 +17,10 @@ import { KvorumError } from '../../core/errors.js';
 import type { Limits } from '../../core/limits.js';
 import { KeyReader, KeyReaderFailure } from '../../platform/restore/key-reader.js';
 import type { ReturnedRow } from '../../platform/restore/key-reader.js';
-import { ComparedRows } from '../api/import/compared-rows.js';
-import { importRowIn, rowProblem } from '../api/import/import-row.js';
-import type { ImportRow } from '../api/import/import-row.js';
+import { SystemClock } from '../../platform/time/clock.js';
+import { parseImportRow, rowProblem } from '../service/import/import-row.js';
+import type { ImportRow } from '../service/import/import-row.js';
+import { RowWriter } from '../service/import/row-writer.js';
 import type { KeyRestores, Store } from '../ports.js';
 
 export type KeyRows = Pick<KeyReader, 'begin' | 'next' | 'end'>;
@@ -78,19 +79,23 @@ export class KeyRestoreHost implements KeyRestores {
     const { reader } = hosted;
     const { id, instantMs, partitions } = await reader.begin({ ...wanted, atMs, prefix, from, workFolder });
     hosted.report = { ...hosted.report, id, instantMs, partitions };
-    const rows = new ComparedRows({ store: store(), limits, existing, isDryRun });
-    let ended = 0;
+    const writer = new RowWriter({ store: store(), clock: new SystemClock(), limits, existing, isDryRun });
+    let [ended, ownerless] = [0, 0];
     for (let part = await reader.next(); part !== null; part = await reader.next()) {
       const begunAt = performance.now();
-      await rows.take(part.rows.map((row) => importRowOf(row, limits)));
+      // A backup yields dependent keys after their owners.
+      ownerless += (await writer.write(part.rows.map((row) => importRowOf(row, limits)))).length;
       ended += part.ended;
-      const { created, replaced, kept } = rows.some;
+      const { counts, samples } = writer;
+      const { created, replaced, equal, kept } = counts;
       hosted.report = {
         ...hosted.report,
         done: part.done,
-        counts: { ...rows.counts, ended },
-        changed: [...created, ...replaced].slice(0, namedMax).map((name) => Buffer.from(name)),
-        kept: kept.map((name) => Buffer.from(name)),
+        counts: { created, replaced, equal, kept, ownerless, ended },
+        changed: [...samples.created, ...samples.replaced]
+          .slice(0, namedMax)
+          .map((name) => Buffer.from(name)),
+        kept: samples.kept.map((name) => Buffer.from(name)),
       };
       if (!hosted.isWanted) return;
       // Half of the time is left to clients.
@@ -130,7 +135,12 @@ export class KeyRestoreHost implements KeyRestores {
 /** @throws Error if the cluster does not accept the row, for example because it exceeds a limit */
 function importRowOf(row: ReturnedRow, limits: Limits): ImportRow {
   try {
-    return importRowIn({ ...row }, 'The restore stopped at a key that the cluster rejects', limits);
+    return parseImportRow(
+      { ...row },
+      'The restore stopped at a key that the cluster rejects',
+      limits,
+      Date.now(),
+    );
   } catch (error) {
     if (!(error instanceof KvorumError)) throw error;
     throw new Error(`${rowProblem({ ...row }, error)}. Keys restored before it remain.`, { cause: error });

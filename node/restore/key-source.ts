@@ -60,14 +60,15 @@ export class KeySource {
 
   private async *readParts(): AsyncGenerator<KeyPart, void, undefined> {
     let ended = 0;
-    const wanted = {
-      prefix: Buffer.from(this.task.prefix),
-      passedMs: Math.max(0, this.wall() - this.store.instantMs),
-      ended: () => void (ended += 1),
-    };
     for (const [index, partition] of this.partitions.entries()) {
       if (index < this.task.from) continue;
       const source = await this.store.partition(partition);
+      const wanted = {
+        prefix: Buffer.from(this.task.prefix),
+        // Measured per partition, so that the duration of a restore does not extend TTLs.
+        passedMs: Math.max(0, this.wall() - this.store.instantMs),
+        ended: () => void (ended += 1),
+      };
       try {
         let rows: ReturnedRow[] = [];
         let length = 0;

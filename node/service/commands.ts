@@ -5,6 +5,7 @@ import { append } from './operations/append.js';
 import { batch } from './operations/batch.js';
 import { deleteRange } from './operations/delete-range.js';
 import { deleteKey } from './operations/delete.js';
+import { exportKeys } from './operations/export.js';
 import { getVersion } from './operations/get-version.js';
 import { get } from './operations/get.js';
 import { history } from './operations/history.js';
@@ -20,6 +21,7 @@ const operations = {
   batch,
   delete: deleteKey,
   deleteRange,
+  export: exportKeys,
   get,
   getVersion,
   history,

@@ -3,6 +3,7 @@
  * data format check, tracing, metrics and auditing to every command. A protocol layer only parses requests
  * into commands and formats their results.
  */
+import type { Need } from '../../core/access/rights.js';
 import type { Limits } from '../../core/limits.js';
 import type { WriteOperation, WriteOutcome } from '../../core/protocol/operation.js';
 import { requireDataFormat } from '../../core/ring/data-format.js';
@@ -10,6 +11,8 @@ import type { LatencyHistory } from '../../core/snapshot/latency-history.js';
 import type { Clock, Store, Timers } from '../ports.js';
 import { operationFor } from './commands.js';
 import type { Command, ResultOf } from './commands.js';
+import { ImportFile } from './import/import-file.js';
+import type { ImportSettings } from './import/import-file.js';
 import type { Caller, Operation, OperationContext, Tagged } from './operation.js';
 import type { StoreFailure } from './store-operations.js';
 import { ChangeStream } from './watch/change-stream.js';
@@ -23,12 +26,14 @@ export interface Authorizer {
   readonly isOpen: boolean;
   /** Authenticates the caller and checks its permissions. */
   check(caller: Caller, request: Tagged): void;
+  /** Returns whether a caller that passed {@link check} has another permission. Records nothing. */
+  permits(caller: Caller, need: Need): boolean;
   /** Charges one request to the caller's rate limit. */
   admit(caller: Caller): void;
   /** Charges the request body, immediately before execution. */
   start(caller: Caller, request: Tagged, bodyBytes: number): void;
   /** Audits a completed request and charges its response. */
-  answered(caller: Caller, request: Tagged, status: number, responseBytes: number): void;
+  answered(caller: Caller, request: Tagged, status: number | undefined, responseBytes: number): void;
 }
 
 export interface ServiceMetrics {
@@ -69,6 +74,7 @@ export class KvService {
     const { store, limits, clock, timers } = options;
     this.context = {
       ...{ store, limits, clock, timers },
+      permits: (caller, need) => this.authorizer?.permits(caller, need) ?? true,
       write: (caller, operation, done) => this.write(caller, operation, done),
       run: (operation, command, caller, done) => {
         const startedAt = clock.now();
@@ -164,6 +170,27 @@ export class KvService {
   /** Audits an authorized request and charges its response, whether or not the client is still connected. */
   record(caller: Caller, request: Tagged, { status, body }: FormattedResponse): void {
     this.authorizer?.answered(caller, request, status, body.length);
+  }
+
+  /**
+   * Creates an import for a caller whose request has been admitted. Each row is authorized, audited, traced and
+   * measured separately.
+   */
+  createImport(caller: Caller, settings: ImportSettings): ImportFile {
+    const { store, clock, limits } = this.options;
+    const write: Store['write'] = (operation, done) => {
+      const startedAt = clock.now();
+      this.write(caller, operation, (outcome) => {
+        this.measure({ access: 'write' }, outcome, clock.now() - startedAt);
+        done(outcome);
+      });
+    };
+    return new ImportFile({
+      ...{ ...settings, clock, limits },
+      store: { write, read: (operation, done) => store.read(operation, done) },
+      authorize: (row) => this.authorizer?.check(caller, row),
+      audit: (row) => this.authorizer?.answered(caller, row, undefined, 0),
+    });
   }
 
   private write(caller: Caller, operation: WriteOperation, done: (outcome: WriteOutcome) => void): void {

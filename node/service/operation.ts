@@ -37,6 +37,8 @@ export interface OperationContext {
   readonly limits: Limits;
   readonly clock: Clock;
   readonly timers: Timers;
+  /** Returns whether an authorized caller also has a permission that its command does not require. */
+  permits(caller: Caller, need: Need): boolean;
   /** Submits a write to the store as part of the caller's trace. */
   write(caller: Caller, operation: WriteOperation, done: (outcome: WriteOutcome) => void): void;
   /** Runs and measures one part of a command that was already validated and authorized, such as a batch. */

@@ -27,6 +27,7 @@ const shownElsewhere: Partial<Record<RuleName, string>> = {
   'renewal-only-extends': 'integration/api/ttl',
   'retry-returns-first-result': 'integration/api/ttl',
   'watch-needs-quorum': 'scenario/watch-freshness',
+  'expiry-matches-version': 'integration/api/export',
   'put-aside-until-whole': 'unit/control/plan-store-requests',
   // It makes the time shorter in which a lease is wrong, and never ends it.
   'peer-clocks-heard': 'unit/replication/clock-comparison',

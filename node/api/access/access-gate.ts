@@ -6,6 +6,7 @@
  *   observe    the same, and it is counted and written down who would be refused
  *   enforce    who may
  */
+import type { Need } from '../../../core/access/rights.js';
 import { KvorumError } from '../../../core/errors.js';
 import type { AccessRules } from '../../../platform/access/access-rules.js';
 import type { AuthMode } from '../../../platform/access/auth-mode.js';
@@ -95,6 +96,10 @@ export class AccessGate implements Gate {
     this.auditor.denied(client.subject, visit, call, { need, status: error.kind.status, isObserved });
     if (!isObserved) throw error;
     this.wouldRefuse.forbidden += 1;
+  }
+
+  permits({ client }: Visit, need: Need): boolean {
+    return this.mode === 'open' || this.mode === 'observe' || client?.rights.lacking([need]) === null;
   }
 
   admit({ client = null }: Visit): void {

@@ -1,7 +1,7 @@
 /** Who may ask for what. There is none where everybody may do everything. */
 import { KvorumError } from '../../../core/errors.js';
 import { verbs } from '../../../core/access/rights.js';
-import type { Rights } from '../../../core/access/rights.js';
+import type { Need, Rights } from '../../../core/access/rights.js';
 import type { AccessRule } from '../../../platform/access/access-document.js';
 import type { SignedClaims } from '../../../platform/access/signed-tokens.js';
 import type { Call } from '../calls.js';
@@ -72,6 +72,8 @@ export interface Gate {
    * @throws KvorumError unless the client may access everything that the request changes or reveals.
    */
   check(visit: Visit, call: Call): void;
+  /** Returns whether a client that passed {@link check} has another permission. Records nothing. */
+  permits(visit: Visit, need: Need): boolean;
   /**
    * Charges one request to the client's rate limit. Call once per request, after {@link check}.
    *

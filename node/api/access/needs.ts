@@ -9,12 +9,10 @@
  * whether there was a value belongs to writing.
  */
 import type { Need, Verb } from '../../../core/access/rights.js';
-import type { Operation, ReadOperation, WriteOperation } from '../../../core/protocol/operation.js';
-import { decodeTransaction } from '../../../core/protocol/transaction.js';
-import type { Transaction, TransactionOperation } from '../../../core/protocol/transaction.js';
 import { rangeOfPrefix } from '../../../core/protocol/key-range.js';
 import { permissionsOf } from '../../service/commands.js';
 import { permissionsOfWatch } from '../../service/watch/watch-command.js';
+import { permissionsOfRow } from '../../service/import/import-file.js';
 import type { Call } from '../calls.js';
 import type { ClaimCall } from '../queues/claim-call.js';
 
@@ -28,9 +26,7 @@ export function needsOf(call: Call): readonly Need[] {
     case 'claim':
       return ofClaim(call);
     case 'row':
-      return ofOperation(call.operation);
-    case 'export':
-      return [{ verb: 'read', keys: call.query.range }];
+      return permissionsOfRow(call);
     case 'watch':
       return permissionsOfWatch(call);
     case 'explain':
@@ -55,27 +51,6 @@ export function mayWrite(call: Call): boolean {
   return call.type === 'import' || needsOf(call).some(isWrite);
 }
 
-function ofOperation(operation: Operation): readonly Need[] {
-  return 'type' in operation ? ofWrite(operation) : ofPlainRead(operation);
-}
-
-type PlainReadFields = 'key' | 'consistency' | 'atLeast' | 'headOnly' | 'keyText';
-
-function ofPlainRead({ key }: Known<ReadOperation, PlainReadFields>): readonly Need[] {
-  return [{ verb: 'read', keys: key }];
-}
-
-type WriteFields =
-  | ('type' | 'key' | 'value' | 'contentType' | 'precondition' | 'idempotencyKey')
-  | ('trace' | 'keyText' | 'transaction' | 'mayHaveTies' | 'headOnly' | 'capability');
-
-function ofWrite(operation: Known<WriteOperation, WriteFields>): readonly Need[] {
-  const { type, key, precondition, value, transaction } = operation;
-  if (type === 'transaction') return ofTransaction(transaction ?? decodeTransaction(value));
-  const write: Need = { verb: type === 'put' ? 'write' : 'delete', keys: key };
-  return precondition.type === 'none' ? [write] : [write, { verb: 'read', keys: key }];
-}
-
 /** Whichever job it is, its value is told, and written anew. */
 function ofClaim({ queue }: Known<ClaimCall, 'type' | 'queue' | 'ttlMs' | 'waitMs' | 'idempotencyKey'>) {
   return [toJobs('read', queue), toJobs('write', queue)];
@@ -83,42 +58,4 @@ function ofClaim({ queue }: Known<ClaimCall, 'type' | 'queue' | 'ttlMs' | 'waitM
 
 function toJobs(verb: Verb, queue: Uint8Array): Need {
   return { verb, keys: rangeOfPrefix(queue) };
-}
-
-type Parts = 'conditions' | 'operations' | 'reads';
-
-function ofTransaction({ conditions, operations, reads }: Known<Transaction, Parts>): readonly Need[] {
-  const read = reads.map((key): Need => ({ verb: 'read', keys: key }));
-  return [...conditions.map(readOf), ...operations.flatMap(ofItem), ...read];
-}
-
-const verbsOf: Record<TransactionOperation['type'], readonly Verb[]> = {
-  put: ['write'],
-  delete: ['delete'],
-  increment: ['write', 'read'],
-  expire: ['write'],
-  end: ['delete'],
-  append: ['write'],
-  claim: ['read', 'write'],
-  release: ['write'],
-  defer: ['write'],
-  keep: ['write'],
-  left: ['read'],
-  tie: ['write'],
-  endTied: ['delete'],
-  close: ['write'],
-  limit: ['write'],
-  checkpointClock: ['write'],
-  redrive: ['read', 'delete'],
-};
-
-type ItemFields = 'type' | 'key' | 'contentType' | 'value' | 'by' | 'min' | 'max';
-
-function ofItem({ type, key }: Known<TransactionOperation, ItemFields>): readonly Need[] {
-  const isQueue = type === 'append' || type === 'claim';
-  return verbsOf[type].map((verb) => (isQueue ? toJobs(verb, key) : { verb, keys: key }));
-}
-
-function readOf({ key }: { key: Uint8Array }): Need {
-  return { verb: 'read', keys: key };
 }

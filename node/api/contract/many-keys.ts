@@ -114,11 +114,25 @@ export const historyOperations = {
 export const exportOperations = {
   get: {
     operationId: 'exportKeys',
-    summary: 'All keys of a range with their values, one in each line',
-    parameters: [...range, requestId],
+    summary: 'Exports the keys of a range with their values and expiry times',
+    parameters: [
+      ...range,
+      query('omitExpiring', 'Omits keys with a TTL and dependent keys.', flag),
+      query('limit', 'Returns one page of at most this many keys as JSON, instead of a stream.', {
+        type: 'integer',
+        minimum: 1,
+        maximum: 1_000,
+      }),
+      query('after', 'Starts after this key.', text),
+      requestId,
+    ],
     responses: {
-      '200': { description: 'NDJSON. The last line is `{"end":true,"rows":…}`.', content: lines },
+      '200': {
+        description: 'NDJSON that ends with the trailer `{"end":true,"rows":…}`; with `limit`, one page.',
+        content: { ...lines, ...json('ExportPage') },
+      },
       ...reading,
+      ...problems('disk-full'),
     },
   },
 };
@@ -215,11 +229,26 @@ const importing = (operationId: string) => ({
       { ...text, enum: ['keep', 'replace'] },
     ),
     query('dryRun', 'With `existing`: only tells what would be written.', flag),
+    query(
+      'missingOwner',
+      'Lists the rows whose owner does not exist in `ownerlessLines`, instead of failing.',
+      {
+        ...text,
+        enum: ['report'],
+      },
+    ),
+    idempotencyKey,
   ],
   requestBody: { required: true, content: lines },
   responses: {
     '200': { description: 'All is stored.', content: json('Imported') },
-    ...problems('import-refused', 'import-interrupted', 'malformed-query', 'unknown-parameter'),
+    ...problems(
+      'import-refused',
+      'import-interrupted',
+      'malformed-query',
+      'unknown-parameter',
+      'malformed-header',
+    ),
     ...problems('overloaded', 'method-not-allowed', 'foreign-page', 'internal', 'not-enabled'),
   },
 });

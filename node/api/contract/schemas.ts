@@ -4,31 +4,12 @@
  */
 import { errorKinds } from '../../../core/errors.js';
 import { configurationKinds } from '../../../core/protocol/configuration-kind.js';
-
-/** Epochs and bytes outgrow 32 bits. */
-const integer = { type: 'integer', format: 'int64' } as const;
-const count = { ...integer, minimum: 0 } as const;
-const text = { type: 'string' } as const;
-const version = { type: 'string', pattern: '^[1-9][0-9]*-[1-9][0-9]*$' } as const;
-
-/** Open for more: a later release may add properties, and clients of today have to bear that. */
-function object(properties: Record<string, object>, optional: string[] = []) {
-  const required = Object.keys(properties).filter((name) => !optional.includes(name));
-  return { type: 'object', properties, required };
-}
-
-function oneOf(...values: string[]) {
-  return { type: 'string', enum: values };
-}
+import { count, integer, object, oneOf, text, valueForms, version } from './schema-parts.js';
+import { transferSchemas } from './transfer-schemas.js';
 
 const heldFor = { type: 'number', description: 'Seconds for which nobody else gets the job.' } as const;
 const seconds = { type: 'number', description: 'Seconds until the key ends, unless it is renewed.' } as const;
 const identity = { id: text, storeId: text };
-const keyList = { type: 'array', items: text };
-const valueForms = {
-  value: { ...text, description: 'The value, if it is text.' },
-  base64: { ...text, description: 'The value, if it is not.' },
-};
 
 const transactionRow = object(
   { key: text, ...valueForms, type: text, version, absent: { type: 'boolean' } },
@@ -194,21 +175,7 @@ export const schemas = {
     },
     cursor: { ...text, description: 'For `since`.' },
   }),
-  Imported: object(
-    {
-      rows: { ...count, description: 'That were stored.' },
-      created: { ...count, description: 'With `existing`: keys that were absent.' },
-      replaced: { ...count, description: 'Had another value.' },
-      equal: { ...count, description: 'Had this value already.' },
-      kept: { ...count, description: 'Have another value, which stays.' },
-      ownerless: { ...count, description: 'Were to end with a key that is not there.' },
-      some: {
-        ...object({ created: keyList, replaced: keyList, kept: keyList }),
-        description: 'The first ten keys of each kind.',
-      },
-    },
-    ['created', 'replaced', 'equal', 'kept', 'ownerless', 'some'],
-  ),
+  ...transferSchemas,
   Problem: {
     description: 'RFC 9457. Switch on `type` or `code`, which never change; texts may.',
     ...object(

@@ -1,95 +1,117 @@
-/** `/v1/import`: takes back what `/v1/export` has given, as it arrives. */
+/** `/v1/import`: passes the request body to the import operation as it arrives. */
 import type { Express, Request, Response } from 'express';
 import { KvorumError } from '../../../core/errors.js';
-import type { Limits } from '../../../core/limits.js';
-import { json, refuseOtherMethods } from '../../../platform/http/probe-routes.js';
+import { json, refuseOtherMethods, send } from '../../../platform/http/probe-routes.js';
+import { asciiJson, problem, problemReply } from '../../../platform/http/reply.js';
+import { randomId } from '../../../platform/random.js';
+import { ImportError } from '../../service/import/import-file.js';
+import type { ImportResult, ImportSettings } from '../../service/import/import-file.js';
+import type { KvService } from '../../service/kv-service.js';
+import type { Caller } from '../../service/operation.js';
+import type { Gate, Visit } from '../access/gate.js';
 import { permit } from '../access/permit.js';
-import type { Gate } from '../access/gate.js';
-import type { Store } from '../../ports.js';
 import { parseQuery, splitTarget } from '../key-path.js';
-import { ComparedRows } from './compared-rows.js';
-import { ImportFile } from './import-file.js';
+import { flagIn } from '../keys/range-call.js';
+import { checkIdempotencyKey, rejectConditions } from '../request-fields.js';
 import { GaveWay, ImportPlaces } from './import-places.js';
-import { readOf } from './import-row.js';
-import { PlainRows } from './plain-rows.js';
-import { throttled } from './throttled-body.js';
+import { throttled, waitForCapacity } from './throttled-body.js';
 
 export const importPath = '/v1/import';
-export const importParameters = ['partial', 'existing', 'dryRun'];
-const droppedMs = 2_000;
+export const importParameters = ['partial', 'existing', 'dryRun', 'missingOwner'];
+const discardForMs = 2_000;
 
 interface ImportServices {
-  store: Store;
-  limits: Limits;
+  service: KvService;
   gate: Gate | null;
 }
 
-export function addImportRoute(app: Express, { store, limits, gate }: ImportServices): void {
+type RequestOptions = Pick<ImportSettings, 'isPartial' | 'existing' | 'isDryRun' | 'reportsOwnerless'>;
+
+export function addImportRoute(app: Express, { service, gate }: ImportServices): void {
   const places = new ImportPlaces();
-  const take = async (request: Request, response: Response) => {
+  const handle = async (request: Request, response: Response) => {
     const visit = permit(gate, request, { type: 'import' });
-    const parameters = parseQuery(splitTarget(request.originalUrl).query, importParameters);
-    const isPart = flagIn(parameters, 'partial');
-    const isDryRun = flagIn(parameters, 'dryRun');
-    const compared = comparing(parameters, { store, limits });
+    const options = parseOptions(request);
+    const file = service.createImport(toCaller(visit, request), {
+      ...options,
+      idempotencyKey: checkIdempotencyKey(request.get('Idempotency-Key') ?? null) || randomId(),
+      throttle: () => waitForCapacity(request, gate, visit),
+    });
     const place = places.take();
     if (place === null)
-      throw new KvorumError('overloaded', 'Nothing was applied: this worker imports too much already.');
-    const sink = compared ?? new PlainRows({ store, limits });
-    const file = new ImportFile({
-      ...{ limits, sink, isPart },
-      permit: (operation) => gate?.check(visit, { type: 'row', operation }),
-      audit: (operation) => {
-        const audited = isDryRun ? readOf(operation.key) : operation;
-        gate?.answered(visit, { type: 'row', operation: audited }, undefined);
-      },
-    });
+      throw new KvorumError('overloaded', 'Nothing was applied: this worker is running too many imports.');
     try {
-      await file.take(place.pieces(gate === null ? request : throttled(request, gate, visit)));
-      const found = compared === null ? {} : { ...compared.counts, some: compared.some };
-      json(response, { rows: sink.stored, ...found });
+      const body = place.pieces(gate === null ? request : throttled(request, gate, visit));
+      json(response, formatResult(await file.run(body), options));
     } catch (error) {
-      if (error instanceof GaveWay) throw file.interrupted('It came so slowly that others got its place');
-      // Whoever sends a body reads no answer before its end, and a connection closed before that loses it.
-      await dropped(request);
-      // A client that disconnected during the upload is not a failure of the server.
-      if (error !== request.errored) throw error;
+      if (error instanceof GaveWay)
+        return sendError(
+          response,
+          file.failure('import-interrupted', 'The upload was too slow, and others were waiting'),
+        );
+      // Many clients read the response only after they have sent the whole body.
+      await discardBody(request);
+      if (error instanceof ImportError) sendError(response, error);
+      // A client that has disconnected is not a failure of the server.
+      else if (error !== request.errored && !request.socket.destroyed) throw error;
     } finally {
       place.leave();
     }
   };
-  app.put(importPath, take);
-  app.post(importPath, take);
+  app.put(importPath, handle);
+  app.post(importPath, handle);
   refuseOtherMethods(app, importPath, 'PUT, POST');
 }
 
-type Parameters = ReadonlyMap<string, string>;
-
-function flagIn(parameters: Parameters, name: string): boolean {
-  const text = parameters.get(name) ?? 'false';
-  if (text !== 'true' && text !== 'false')
-    throw new KvorumError('malformed-query', `${name} is true or false`);
-  return text === 'true';
+/** Extends the visit itself, because the gate stores the authenticated client in it. */
+function toCaller(visit: Visit, request: Request): Caller {
+  const traceparent = request.get('traceparent') ?? null;
+  const fields = { method: request.method, bodyBytes: 0, isGone: false, authorized: null };
+  return Object.assign(visit, fields, { traceparent, whenBarred: () => undefined });
 }
 
-/** Null: rows are stored whatever there is. */
-function comparing(
-  parameters: Parameters,
-  services: Pick<ImportServices, 'store' | 'limits'>,
-): ComparedRows | null {
-  const existing = parameters.get('existing');
+function parseOptions(request: Request): RequestOptions {
+  rejectConditions({
+    ifMatch: request.get('If-Match') ?? null,
+    ifNoneMatch: request.get('If-None-Match') ?? null,
+  });
+  const parameters = parseQuery(splitTarget(request.originalUrl).query, importParameters);
+  const existing = parameters.get('existing') ?? null;
+  const missingOwner = parameters.get('missingOwner');
   const isDryRun = flagIn(parameters, 'dryRun');
-  if (existing === 'keep' || existing === 'replace')
-    return new ComparedRows({ ...services, existing, isDryRun });
-  if (existing !== undefined) throw new KvorumError('malformed-query', 'existing is keep or replace');
-  if (isDryRun) throw new KvorumError('malformed-query', 'dryRun goes with existing');
-  return null;
+  if (existing !== null && existing !== 'keep' && existing !== 'replace')
+    throw new KvorumError('malformed-query', 'existing must be keep or replace');
+  if (isDryRun && existing === null) throw new KvorumError('malformed-query', 'dryRun requires existing');
+  if (missingOwner !== undefined && missingOwner !== 'report')
+    throw new KvorumError('malformed-query', 'missingOwner must be report');
+  const isPartial = flagIn(parameters, 'partial');
+  return { isPartial, existing, isDryRun, reportsOwnerless: missingOwner !== undefined };
 }
 
-/** What is left of a body, or of the time for it. */
-async function dropped(request: Request): Promise<void> {
+function formatResult(result: ImportResult, { existing, reportsOwnerless }: RequestOptions): object {
+  const { stored, counts, samples, ownerlessLines } = result;
+  const { created, replaced, equal, kept } = counts;
+  const ownerless = ownerlessLines.length;
+  const skipped = Object.entries({ expired: counts.expired, conflicts: counts.conflict, ownerless });
+  return {
+    rows: stored,
+    ...Object.fromEntries(skipped.filter(([, count]) => count > 0)),
+    ...(existing === null ? {} : { created, replaced, equal, kept, ownerless, some: samples }),
+    ...(reportsOwnerless ? { ownerlessLines } : {}),
+  };
+}
+
+function sendError(response: Response, { code, detail, applied }: ImportError): void {
+  send(response, {
+    ...problemReply(code, detail),
+    body: `${asciiJson({ ...problem(code, detail), applied })}\n`,
+  });
+}
+
+/** Reads and discards the rest of a request body, for at most two seconds. */
+async function discardBody(request: Request): Promise<void> {
   if (request.readableEnded || request.destroyed) return;
   const ended = new Promise<void>((resolve) => void request.once('close', resolve).once('end', resolve));
   request.resume();
-  await Promise.race([ended, new Promise((resolve) => setTimeout(resolve, droppedMs))]);
+  await Promise.race([ended, new Promise((resolve) => setTimeout(resolve, discardForMs))]);
 }

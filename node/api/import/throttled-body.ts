@@ -1,6 +1,5 @@
 /** Reads the body of an import no faster than the client's byte limit and the audit log allow. */
 import type { IncomingMessage } from 'node:http';
-import { setTimeout as sleep } from 'node:timers/promises';
 import type { Gate, Visit } from '../access/gate.js';
 
 /** Bytes read between two checks. An import that is smaller than this is never delayed. */
@@ -14,20 +13,30 @@ export async function* throttled(
   gate: Gate,
   visit: Visit,
 ): AsyncGenerator<Uint8Array> {
-  const { socket } = request;
   let uncheckedBytes = 0;
   for await (const chunk of request as AsyncIterable<Uint8Array>) {
     uncheckedBytes += chunk.length;
     if (uncheckedBytes > burstBytes) {
       uncheckedBytes = chunk.length;
-      for (let delayMs = gate.delayMs(visit); delayMs > 0; delayMs = gate.delayMs(visit)) {
-        if (socket.destroyed) throw new Error('the connection closed while the import was throttled');
-        // The delay is not the client's inactivity, so it must not count towards the idle timeout.
-        socket.setTimeout(socket.timeout ?? 0);
-        await sleep(Math.min(delayMs, stepMsMax));
-      }
+      await waitForCapacity(request, gate, visit);
     }
     gate.charge(visit, chunk.length);
     yield chunk;
+  }
+}
+
+/** Resolves when an import may continue. Rejects if the connection closes while it waits. */
+export async function waitForCapacity(
+  { socket }: IncomingMessage,
+  gate: Gate | null,
+  visit: Visit,
+): Promise<void> {
+  for (;;) {
+    // Time that the worker spends is not the client's inactivity, so it restarts the idle timeout.
+    socket.setTimeout(socket.timeout ?? 0);
+    const delayMs = gate?.delayMs(visit) ?? 0;
+    if (delayMs <= 0) return;
+    if (socket.destroyed) throw new Error('the connection closed while the import was throttled');
+    await new Promise((resolve) => setTimeout(resolve, Math.min(delayMs, stepMsMax)));
   }
 }

@@ -1,136 +1,133 @@
 /**
- * `/v1/export`: all keys of a range with their values, a row in each line, and a last line which says that
- * the file is whole. One page is read when the one before has gone out, so an export of any length holds one
- * page.
+ * `/v1/export`: streams the keys of a range as NDJSON, followed by a trailer. The next page is read while the
+ * client receives the current one, so an export of any length holds at most two pages. With `limit`, the
+ * response is one page as JSON.
  */
 import { Buffer } from 'node:buffer';
 import { KvorumError } from '../../../core/errors.js';
-import { rangeFrom } from '../../../core/protocol/key-range.js';
-import type { RangeQuery, RangeResult } from '../../../core/protocol/range-query.js';
 import type { Reply, ReplyOutput, ReplySource } from '../../../platform/http/reply.js';
+import type { Clock } from '../../ports.js';
+import type { KvService } from '../../service/kv-service.js';
+import type { Caller } from '../../service/operation.js';
+import type { ExportCommand, ExportPage, ExportResult } from '../../service/operations/export.js';
 import type { Endpoint } from '../endpoint.js';
 import type { RequestHead } from '../http/request-head.js';
 import { parseQuery } from '../key-path.js';
 import type { SplitTarget } from '../key-path.js';
-import type { RangeServices } from '../streaming-services.js';
-import { rangeIn, rangeParameters, rowsMax } from './range-call.js';
-import { listPermanent } from './permanent-rows.js';
-import { failureReply, jsonRow } from './range-reply.js';
+import { flagIn, listQueryIn, rangeParameters } from './range-call.js';
+import { failureReply, jsonReply } from './range-reply.js';
 
+const exportParameters = [...rangeParameters, 'omitExpiring', 'limit', 'after'];
 const pageBytesMax = 1024 * 1024;
-/** A page that cannot be read is tried for so long; the store itself tries for some seconds each time. */
-const patienceMs = 60_000;
-const pauseMs = 500;
+/** How long a stream retries a page that cannot be read. */
+const retryForMs = 60_000;
+const retryPauseMs = 500;
 
-type Page = Extract<RangeResult, { type: 'found' }>;
-
-export interface ExportCall {
-  type: 'export';
-  query: RangeQuery;
+interface ExportCall extends ExportCommand {
+  isPaged: boolean;
 }
 
 export class ExportEndpoint implements Endpoint<ExportCall> {
+  readonly executesCommands = true;
   readonly bodyBytesMax = 0;
 
-  constructor(private readonly services: RangeServices) {}
+  constructor(
+    private readonly service: KvService,
+    private readonly clock: Clock,
+  ) {}
 
   bodyTooLarge(): KvorumError {
     return new KvorumError('unexpected-body', 'GET takes no body.');
   }
 
-  accept(_head: RequestHead, { query: text }: SplitTarget): ExportCall {
-    const query: RangeQuery = {
-      ...rangeIn(parseQuery(text, rangeParameters)),
-      delimiter: new Uint8Array(0),
-      wanted: 'values',
-      isReverse: false,
-      limit: rowsMax,
-      bytesMax: pageBytesMax,
-      consistency: 'linearizable',
+  accept(_head: RequestHead, target: SplitTarget): ExportCall {
+    const parameters = parseQuery(target.query, exportParameters);
+    const query = { ...listQueryIn(parameters), wanted: 'values', bytesMax: pageBytesMax } as const;
+    const omitsExpiring = flagIn(parameters, 'omitExpiring');
+    return { type: 'export', query, omitsExpiring, isPaged: parameters.has('limit') };
+  }
+
+  /** The first page determines the status. */
+  perform(
+    _method: string,
+    call: ExportCall,
+    _body: Uint8Array,
+    respond: (reply: Reply) => void,
+    caller: Caller,
+  ): void {
+    const format = ({ isPaged }: ExportCall, page: ExportResult) => {
+      if (page.type !== 'found') return failureReply(page);
+      return isPaged ? pageReply(page) : streamReply(new ExportStream(this.clock, page));
     };
-    return { type: 'export', query };
-  }
-
-  /** The first page tells whether there will be an export at all. */
-  perform(method: string, { query }: ExportCall, _body: Uint8Array, respond: (reply: Reply) => void): void {
-    const { store, clock, metrics } = this.services;
-    const startedAt = clock.now();
-    listPermanent(store, query, (result) => {
-      const reply = result.type === 'found' ? this.replyOf(query, result) : failureReply(result);
-      metrics.answered(method, reply.status, clock.now() - startedAt);
-      respond(reply);
-    });
-  }
-
-  private replyOf(query: RangeQuery, first: Page): Reply {
-    const headers = ['Content-Type', 'application/x-ndjson', 'Cache-Control', 'no-store'];
-    return { status: 200, headers, body: '', source: new Export(this.services, query, first) };
+    this.service.execute(caller, call, format, respond);
   }
 }
 
-class Export implements ReplySource {
+function pageReply({ rows, omitted, after }: ExportPage): Reply {
+  return jsonReply({
+    keys: rows,
+    omitted,
+    after: after === null ? undefined : Buffer.from(after).toString(),
+  });
+}
+
+function streamReply(source: ReplySource): Reply {
+  const headers = ['Content-Type', 'application/x-ndjson', 'Cache-Control', 'no-store'];
+  return { status: 200, headers, body: '', source };
+}
+
+class ExportStream implements ReplySource {
   readonly isEndless = false;
   private output: ReplyOutput | null = null;
   private rows = 0;
-  /** Written next; null while one is being read. */
-  private page: Page | null;
+  private omitted = 0;
   private failingSince = Infinity;
-  /** The client has taken what was written. */
-  private isClear = true;
+  private isWritable = true;
 
+  /** @param page - The page to write next; null while one is being read. */
   constructor(
-    private readonly services: RangeServices,
-    private readonly query: RangeQuery,
-    first: Page,
-  ) {
-    this.page = first;
-  }
+    private readonly clock: Clock,
+    private page: ExportPage | null,
+  ) {}
 
   begin(output: ReplyOutput): void {
     this.output = output;
-    this.goOn();
+    this.writePage();
   }
 
   drained(): void {
-    this.isClear = true;
-    this.goOn();
+    this.isWritable = true;
+    this.writePage();
   }
 
   stopped(): void {
     this.output = null;
   }
 
-  private goOn(): void {
+  private writePage(): void {
     const { page, output } = this;
-    if (page === null || output === null || !this.isClear) return;
+    if (page === null || output === null || !this.isWritable) return;
     this.page = null;
-    const lines = page.rows.map((row) => `${JSON.stringify(jsonRow(row, true))}\n`);
     this.rows += page.rows.length;
-    if (page.next === null) {
-      lines.push(`${JSON.stringify({ end: true, rows: this.rows })}\n`);
-      output.write(Buffer.from(lines.join('')));
-      output.end();
-      return;
-    }
-    // The next page is read meanwhile, and written once the client has taken this one.
-    this.isClear = output.write(Buffer.from(lines.join('')));
-    this.read({ ...this.query, range: rangeFrom(this.query.range, page.next, false) });
+    this.omitted += page.omitted;
+    const trailer = { end: true, rows: this.rows, omitted: this.omitted > 0 ? this.omitted : undefined };
+    const lines = page.after === null ? [...page.rows, trailer] : page.rows;
+    this.isWritable = output.write(Buffer.from(lines.map((line) => `${JSON.stringify(line)}\n`).join('')));
+    if (page.after === null) output.end();
+    else void this.read(page.readAfter, page.after);
   }
 
-  private read(query: RangeQuery): void {
-    listPermanent(this.services.store, query, (result) => {
-      if (this.output === null) return;
-      if (result.type !== 'found') return this.retry(query);
+  private async read(readAfter: ExportPage['readAfter'], after: Uint8Array): Promise<void> {
+    const page = await readAfter(after);
+    if (this.output === null) return;
+    if (page.type === 'found') {
       this.failingSince = Infinity;
-      this.page = result;
-      this.goOn();
-    });
-  }
-
-  private retry(query: RangeQuery): void {
-    const now = this.services.clock.now();
+      this.page = page;
+      return this.writePage();
+    }
+    const now = this.clock.now();
     this.failingSince = Math.min(this.failingSince, now);
-    if (now - this.failingSince > patienceMs) this.output?.abort();
-    else setTimeout(() => this.read(query), pauseMs);
+    if (now - this.failingSince > retryForMs) this.output.abort();
+    else setTimeout(() => void this.read(readAfter, after), retryPauseMs);
   }
 }

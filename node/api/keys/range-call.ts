@@ -34,7 +34,7 @@ export type RangeCommand = ListCommand | DeleteRangeCommand;
 const noBytes = new Uint8Array(0);
 
 /** Throws `malformed-query`, as all of these do. */
-export function rangeIn(parameters: Parameters): { range: KeyRange; prefix: Uint8Array } {
+function rangeIn(parameters: Parameters): { range: KeyRange; prefix: Uint8Array } {
   const prefix = bytesIn(parameters, 'prefix');
   const start = bytesIn(parameters, 'start');
   const end = bytesIn(parameters, 'end');
@@ -51,7 +51,7 @@ export function listCallIn(parameters: Parameters): ListCommand {
   return { type: 'list', query: listQueryIn(parameters), withExpiry: flagIn(parameters, 'expires') };
 }
 
-function listQueryIn(parameters: Parameters): RangeQuery {
+export function listQueryIn(parameters: Parameters): RangeQuery {
   const { range, prefix } = rangeIn(parameters);
   const isReverse = flagIn(parameters, 'reverse');
   const delimiter = bytesIn(parameters, 'delimiter', delimiterBytesMax) ?? noBytes;
@@ -110,7 +110,7 @@ function bytesIn(parameters: Parameters, name: string, bytesMax = keyBytesMost):
   return bytes;
 }
 
-function flagIn(parameters: Parameters, name: string): boolean {
+export function flagIn(parameters: Parameters, name: string): boolean {
   const text = parameters.get(name);
   if (text !== undefined && text !== 'true' && text !== 'false') throw malformed(`${name} is true or false`);
   return text === 'true';

@@ -7,7 +7,6 @@ import type { Reply } from '../../../platform/http/reply.js';
 import { formatVersion } from '../../service/versions.js';
 import { errorCodeOf, textOf } from '../kv-reply.js';
 import { timeLeft, valueFields } from '../../service/row-form.js';
-import { nameInVersion } from '../../service/deadlines.js';
 import type { ListCommand, ListResult } from '../../service/operations/list.js';
 
 export type RangeFailure = Exclude<RangeResult, { type: 'found' }>;
@@ -26,14 +25,10 @@ export function jsonRow({ key, version, contentType, value }: RangeRow, hasValue
 /** Formats a page of a listing, or a count. */
 export function listReply({ query: { wanted } }: ListCommand, result: ListResult): Reply {
   if (result.type !== 'found') return failureReply(result);
-  const { rows, count, next, times } = result;
+  const { rows, count, after } = result;
   if (wanted === 'count') return jsonReply({ count });
-  const last = rows.at(-1);
-  const keys = rows.map((row) => {
-    const left = times?.get(nameInVersion(row));
-    return { ...jsonRow(row, wanted === 'values'), ...timeLeft(left) };
-  });
-  return jsonReply(next === null || last === undefined ? { keys } : { keys, after: textOf(last.key) });
+  const keys = rows.map((row) => ({ ...jsonRow(row, wanted === 'values'), ...timeLeft(row.leftMs) }));
+  return jsonReply(after === null ? { keys } : { keys, after: textOf(after) });
 }
 
 export function failureReply(failure: RangeFailure): Reply {

@@ -1,9 +1,9 @@
 /** Lists or counts the keys in a range. */
 import type { KeyRange } from '../../../core/protocol/key-range.js';
 import type { NotApplied } from '../../../core/protocol/operation.js';
-import type { RangeQuery, RangeResult } from '../../../core/protocol/range-query.js';
-import { timesOf } from '../deadlines.js';
-import type { Times } from '../deadlines.js';
+import type { RangeQuery } from '../../../core/protocol/range-query.js';
+import { lastKeyOf, listWithExpiry, readerFor } from '../list-with-expiry.js';
+import type { ExpiringPage } from '../list-with-expiry.js';
 import type { Operation } from '../operation.js';
 import { invalid } from '../write.js';
 
@@ -17,7 +17,7 @@ export interface ListCommand {
   withExpiry: boolean;
 }
 
-export type ListResult = (Extract<RangeResult, { type: 'found' }> & { times?: Times }) | NotApplied;
+export type ListResult = (ExpiringPage & { count?: number }) | NotApplied;
 
 const noBytes = new Uint8Array(0);
 
@@ -41,12 +41,10 @@ export const list: Operation<ListCommand, ListResult> = {
 
   permissions: ({ query }) => [{ verb: 'read', keys: query.range }],
 
-  run({ query, withExpiry }, _caller, { store }, done) {
-    store.list(query, (result) => {
-      if (!withExpiry || result.type !== 'found') return done(result);
-      timesOf(store, query, result.rows, (times) =>
-        done(times instanceof Map ? { ...result, times } : times),
-      );
-    });
+  run({ query, withExpiry }, caller, context, done) {
+    if (withExpiry) return void listWithExpiry(readerFor(caller, context), query).then(done);
+    context.store.list(query, (result) =>
+      done(result.type === 'found' ? { ...result, after: lastKeyOf(result) } : result),
+    );
   },
 };

@@ -20,6 +20,7 @@ const echo: Endpoint = {
 
 /** What the test writes to whoever watches. */
 class Watched implements ReplySource {
+  readonly isEndless = true;
   output: ReplyOutput | null = null;
   drains = 0;
   stops = 0;

@@ -8,7 +8,7 @@ import { AccessGate } from '../../../node/api/access/access-gate.js';
 import { BatchEndpoint } from '../../../node/api/batch/batch-endpoint.js';
 import { BodyIntake } from '../../../node/api/http/body-intake.js';
 import { KvEndpoint } from '../../../node/api/kv-endpoint.js';
-import { NdjsonLines } from '../../../node/api/import/ndjson-lines.js';
+import { NdjsonLines } from '../../../node/service/import/ndjson-lines.js';
 import { Rights } from '../../../core/access/rights.js';
 import type { Grant } from '../../../platform/access/access-document.js';
 import { SignedTokens } from '../../../platform/access/signed-tokens.js';

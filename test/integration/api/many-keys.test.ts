@@ -252,16 +252,6 @@ describe('an export', () => {
     expect(contents(api.store.rows).sort()).toEqual(contents(before).sort());
   });
 
-  it('leaves out what ends by itself, and keeps what was written since', async () => {
-    await results([put('a'), put('c')]);
-    for (const name of ['b', 'd'])
-      await api.fetch(`/v1/kv/${name}?ttl=60`, { method: 'PUT', body: 'for a while' });
-    await results([put('d', 'for good')]);
-    const rows = (await (await api.fetch('/v1/export')).text()).trim().split('\n');
-    expect(rows.slice(0, -1).map((row) => (JSON.parse(row) as { key: string }).key)).toEqual(['a', 'c', 'd']);
-    expect((await keys('count=true')).count).toBe(4);
-  });
-
   it('is refused if it is cut short, and nothing of it is stored', async () => {
     const row = (key: string) => `{"key":"${key}","value":"x"}\n`;
     const files = {

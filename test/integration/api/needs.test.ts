@@ -92,7 +92,13 @@ class Subject {
     const identify = () => ({ subject: '', access: [], rules: [] });
     const nothing = () => undefined;
     const proved = () => Promise.resolve();
-    const unlimited = { admit: nothing, start: nothing, charge: nothing, delayMs: () => 0 };
+    const unlimited = {
+      admit: nothing,
+      start: nothing,
+      charge: nothing,
+      delayMs: () => 0,
+      permits: () => false,
+    };
     const gate = {
       isOpen: false,
       check,

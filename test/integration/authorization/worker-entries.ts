@@ -72,6 +72,7 @@ export const entries: readonly Entry[] = [
       ...get(...listOptions.map((option) => `/v1/keys?prefix={t}a/&${option}`)),
       ...get(`/v1/keys?start={t}a/&end={t}a0&values=true&reverse=true&limit=9&after=${text}`),
       ...get('/v1/export?prefix={t}a/', '/v1/export?start={t}a/&end={t}a0'),
+      ...get('/v1/export?prefix={t}a/&omitExpiring=true&limit=2&after={t}a/n'),
       ...get(`/v1/watch?key=${text}&values=true&wait=0`, '/v1/watch?prefix={t}a/&values=true&initial=true'),
       ['GET /v1/watch?prefix={t}a/&since=x', 400],
       ['GET /v1/watch?prefix={t}a/', 400, { headers: { 'Last-Event-ID': 'x' } }],
@@ -94,6 +95,7 @@ export const entries: readonly Entry[] = [
       txn(200, { do: [{ op: 'append', key: queue, base64: 'AA==' }] }),
       ...importing('', { key: text, ...value }),
       ...importing('', { key: text, ...value, ttl: 60 }),
+      ...importing('&missingOwner=report', { key: text, ...value, expiresAt: '2001-01-01T00:00:00Z' }),
     ],
   ),
   ...requiring(
@@ -132,6 +134,7 @@ export const entries: readonly Entry[] = [
       txn(200, { do: [{ op: 'increment', key: number, by: 1, min: 0 }] }),
       txn(409, { do: [{ op: 'increment', key: number, by: 1, max: 5 }] }),
       txn(412, { if: [{ key: text, version: '2-9' }], do: [{ op: 'put', key: text, ...value }] }),
+      ...importing('', { key: text, ...value, ifAbsent: true }),
       ...importing('&existing=keep', { key: text, ...value }),
       ...importing('&existing=replace', { key: text, ...value }),
       ...importing('&existing=replace&dryRun=true', { key: text, ...value }),

@@ -3,8 +3,9 @@ import { afterEach, expect, it } from '@jest/globals';
 import { defaultLimits } from '../../../core/limits.js';
 import type { ReadOperation, ReadOutcome } from '../../../core/protocol/operation.js';
 import { breakRule, mendRules } from '../../../core/rules.js';
-import { ComparedRows } from '../../../node/api/import/compared-rows.js';
-import { importRowIn } from '../../../node/api/import/import-row.js';
+import { parseImportRow } from '../../../node/service/import/import-row.js';
+import { RowWriter } from '../../../node/service/import/row-writer.js';
+import { SystemClock } from '../../../platform/time/clock.js';
 import { MemoryStore } from '../../integration/api/memory-store.js';
 
 afterEach(mendRules);
@@ -25,8 +26,14 @@ class ContendedStore extends MemoryStore {
 
 async function restored(existing: 'keep' | 'replace') {
   const store = new ContendedStore();
-  const rows = new ComparedRows({ store, limits: defaultLimits, existing, isDryRun: false });
-  await rows.take([importRowIn({ key: 'a', value: 'old' }, 'it', defaultLimits)]);
+  const rows = new RowWriter({
+    store,
+    clock: new SystemClock(),
+    limits: defaultLimits,
+    existing,
+    isDryRun: false,
+  });
+  await rows.write([parseImportRow({ key: 'a', value: 'old' }, 'it', defaultLimits, 0)]);
   return { value: Buffer.from(store.rows.get('a')?.value ?? []).toString(), counts: rows.counts };
 }
 

@@ -1,4 +1,4 @@
-/** Lines out of a body that arrives in pieces. */
+/** Splits a stream of bytes into lines. */
 import { Buffer } from 'node:buffer';
 
 const newline = 0x0a;
@@ -9,22 +9,22 @@ export class NdjsonLines {
 
   constructor(private readonly lineBytesMax: number) {}
 
-  /** The lines that end in this piece, without their ends; null if one is too long. */
-  push(piece: Uint8Array): Buffer[] | null {
+  /** Returns the lines that end in a piece, without newlines. `isTooLong` refers to the line after them. */
+  push(piece: Uint8Array): { lines: Buffer[]; isTooLong: boolean } {
     const bytes = Buffer.from(piece.buffer, piece.byteOffset, piece.length);
     const lines: Buffer[] = [];
     let from = 0;
     for (let at = bytes.indexOf(newline); at >= 0; at = bytes.indexOf(newline, from)) {
       this.keep(bytes.subarray(from, at));
-      if (this.bytes > this.lineBytesMax) return null;
+      if (this.bytes > this.lineBytesMax) return { lines, isTooLong: true };
       lines.push(this.rest());
       from = at + 1;
     }
     this.keep(bytes.subarray(from));
-    return this.bytes > this.lineBytesMax ? null : lines;
+    return { lines, isTooLong: this.bytes > this.lineBytesMax };
   }
 
-  /** What came after the last end of a line. */
+  /** Removes and returns the bytes after the last newline. */
   rest(): Buffer {
     const line = this.parts.length === 1 ? (this.parts[0] ?? Buffer.alloc(0)) : Buffer.concat(this.parts);
     this.parts = [];

@@ -1,0 +1,49 @@
+/** `exportKeys`: writes keys, values and expiry times in the export file format. */
+import type { Collection } from './collection.js';
+import { formatTrailer } from './export-format.js';
+import type { ExportRow } from './export-format.js';
+import { ask, storeOf, targetOf } from './json-call.js';
+import type { CallOptions } from './transport.js';
+
+/** `timeoutMs` applies to each request. */
+export interface ExportOptions extends CallOptions {
+  /** Exports only the keys with this prefix. */
+  prefix?: string | undefined;
+  /** Omits keys with a TTL and dependent keys. @defaultValue false */
+  omitExpiring?: boolean | undefined;
+}
+
+interface ExportPage {
+  keys: ExportRow[];
+  omitted?: number;
+  after?: string;
+}
+
+/**
+ * Yields an export file in chunks of text. It holds one page of about 1 MiB of values at a time, and continues
+ * at another endpoint if a worker fails. Rows contain the full key, including the collection's prefix.
+ *
+ * An export is not a snapshot: each row is the state of its key at some time during the export.
+ *
+ * @throws {@link KvorumError} if a page cannot be read. The output then has no trailer, so an import rejects it.
+ * @example
+ * await pipeline(exportKeys(kv, { prefix: 'users/' }), createWriteStream('users.ndjson'));
+ */
+export async function* exportKeys(
+  collection: Collection<unknown>,
+  { prefix = '', omitExpiring = false, signal, timeoutMs }: ExportOptions = {},
+): AsyncGenerator<string, void, undefined> {
+  const store = storeOf(collection);
+  const query = { prefix: store.prefix + prefix, omitExpiring: String(omitExpiring), limit: '1000' };
+  let [rows, omitted] = [0, 0];
+  let after: string | undefined;
+  do {
+    const target = targetOf('/v1/export', { ...query, after });
+    const page = await ask<ExportPage>(store, { method: 'GET', target, field: 'keys', signal, timeoutMs });
+    if (page.keys.length > 0) yield page.keys.map((row) => `${JSON.stringify(row)}\n`).join('');
+    rows += page.keys.length;
+    omitted += page.omitted ?? 0;
+    ({ after } = page);
+  } while (after !== undefined);
+  yield formatTrailer(rows, omitted);
+}

@@ -1,0 +1,111 @@
+/** Export and import for the in-memory store. */
+import { bytesOfBase64 } from './base64.js';
+import { KvorumError } from './errors.js';
+import { readExport } from './export-format.js';
+import type { ExportLine, ExportRow } from './export-format.js';
+import type { FetchInit } from './fetch.js';
+import { answerOf, bytesOf, keyProblem, problem, shown } from './memory-answer.js';
+import type { MemoryAnswer } from './memory-answer.js';
+import type { MemoryTable } from './memory-table.js';
+
+type Outcome = 'created' | 'replaced' | 'equal' | 'kept' | 'expired' | 'ownerless' | 'conflict';
+
+const samplesMax = 10;
+
+/** Responds with all rows of a prefix as one page. */
+export function exportRows(table: MemoryTable, parameters: URLSearchParams): MemoryAnswer {
+  const all = table.keys(parameters.get('prefix') ?? '').flatMap((key) => {
+    const row = table.get(key);
+    if (row === undefined) return [];
+    const { owner } = row;
+    const leftMs = (table.get(owner ?? key)?.endsAt ?? 0) - performance.now();
+    const expiresAt = leftMs === Infinity ? undefined : new Date(Date.now() + leftMs).toISOString();
+    const ttl = leftMs === Infinity || owner !== undefined ? undefined : Math.max(1, leftMs) / 1_000;
+    return [{ key, ...shown(row), ttl, expiresAt, with: owner }];
+  });
+  const omits = parameters.get('omitExpiring') === 'true';
+  const keys = all.filter((row) => !omits || (row.ttl ?? row.with) === undefined);
+  return answerOf({ keys, omitted: all.length - keys.length });
+}
+
+/** Stores the rows of one request of `importKeys`. */
+export async function importRows(
+  table: MemoryTable,
+  parameters: URLSearchParams,
+  { body = '' }: FetchInit,
+): Promise<MemoryAnswer> {
+  const existing = parameters.get('existing');
+  const isDryRun = parameters.get('dryRun') === 'true';
+  if (isDryRun && existing === null) return problem(400, 'malformed-query', 'dryRun requires existing.');
+  const lines: ExportLine[] = [];
+  try {
+    for await (const line of readExport([body], true)) lines.push(line);
+  } catch (error) {
+    if (!(error instanceof KvorumError)) throw error;
+    return problem(400, 'import-refused', error.message);
+  }
+  const fault = lines.map(({ row }) => keyProblem(row.key)).find((found) => found !== undefined);
+  if (fault !== undefined) return fault;
+  const outcomes = new Map<ExportLine, Outcome>();
+  for (const line of lines) outcomes.set(line, importRow(table, line.row, existing, isDryRun));
+  const having = (outcome: Outcome) => lines.filter((line) => outcomes.get(line) === outcome);
+  const lastLines = new Map(lines.map((line) => [line.row.key, line]));
+  for (const line of having('ownerless')) {
+    if (lastLines.get(line.row.key) !== line) outcomes.set(line, 'replaced');
+    else outcomes.set(line, importRow(table, line.row, existing, isDryRun));
+  }
+  const names = (outcome: Outcome) => having(outcome).map(({ row }) => row.key);
+  const [created, replaced, kept] = [names('created'), names('replaced'), names('kept')];
+  const compared = {
+    ...{ created: created.length, replaced: replaced.length, kept: kept.length },
+    equal: having('equal').length,
+    some: {
+      created: created.slice(0, samplesMax),
+      replaced: replaced.slice(0, samplesMax),
+      kept: kept.slice(0, samplesMax),
+    },
+  };
+  return answerOf({
+    rows: isDryRun ? 0 : created.length + replaced.length,
+    expired: having('expired').length,
+    conflicts: having('conflict').length,
+    ownerlessLines: having('ownerless').map(({ number }) => number),
+    ...(existing === null ? {} : compared),
+  });
+}
+
+function importRow(table: MemoryTable, row: ExportRow, existing: string | null, isDryRun: boolean): Outcome {
+  const { key, value: text, base64 = '', type: contentType = '', ttl = Infinity, expiresAt } = row;
+  const current = table.get(key);
+  const ttlMs = ttl === 'keep' ? (current?.endsAt ?? Infinity) - performance.now() : ttl * 1_000;
+  const leftMs = Math.min(ttlMs, expiresAt === undefined ? Infinity : Date.parse(expiresAt) - Date.now());
+  if (leftMs <= 0) return 'expired';
+  if (!isConditionMet(row, current?.version)) return 'conflict';
+  const owner = ttl === 'keep' ? current?.owner : row.with;
+  const value = bytesOf(text ?? bytesOfBase64(base64));
+  if (existing !== null && current !== undefined) {
+    if (current.contentType === contentType && current.value.join() === value.join()) return 'equal';
+    if (existing === 'keep') return 'kept';
+  }
+  const outcome = current === undefined ? 'created' : 'replaced';
+  if (isDryRun) return outcome;
+  if (owner !== undefined && table.get(owner) === undefined) return 'ownerless';
+  const version = table.nextVersion();
+  const endsAt = owner === undefined ? performance.now() + leftMs : Infinity;
+  if (row.deleted === true) table.delete(key, version);
+  else table.put(key, { value, contentType, version, endsAt, owner });
+  return outcome;
+}
+
+function isConditionMet(
+  { ifAbsent, ifMatch, ifNoneMatch, ttl }: ExportRow,
+  version: string | undefined,
+): boolean {
+  if (version === undefined) return ifMatch === undefined && ttl !== 'keep';
+  return (
+    ifAbsent !== true &&
+    [undefined, '*', version].includes(ifMatch) &&
+    ifNoneMatch !== '*' &&
+    ifNoneMatch !== version
+  );
+}

@@ -1,0 +1,278 @@
+/**
+ * The import operation. A file of any length is processed in chunks of 8 MiB. Each chunk is validated and
+ * authorized completely before any of its rows is stored, so an invalid file of up to that size stores nothing.
+ */
+import { Buffer, isUtf8 } from 'node:buffer';
+import { createHash } from 'node:crypto';
+import type { Need } from '../../../core/access/rights.js';
+import { KvorumError } from '../../../core/errors.js';
+import type { ErrorCode } from '../../../core/errors.js';
+import { keyText } from '../../../core/protocol/entry.js';
+import { thresholds } from '../../../core/thresholds.js';
+import { ifAbsent, permissionsOfWrite } from '../write.js';
+import type { Write } from '../write.js';
+import { DeferredRows } from './deferred-rows.js';
+import { parseImportRow, quoted, rowProblem } from './import-row.js';
+import type { ImportRow } from './import-row.js';
+import { NdjsonLines } from './ndjson-lines.js';
+import { RowWriter } from './row-writer.js';
+import type { RowWriterOptions } from './row-writer.js';
+
+export interface ImportSettings extends Pick<RowWriterOptions, 'existing' | 'isDryRun'> {
+  /** Accepts a file without a trailer. */
+  isPartial: boolean;
+  /** Lists the rows whose owner is missing in the result, instead of failing. */
+  reportsOwnerless: boolean;
+  /** Identifies the import. A row is applied at most once per key, line number and content. */
+  idempotencyKey: string;
+  /** Resolves when the next rows may be written. */
+  throttle: () => Promise<void>;
+}
+
+interface ImportOptions extends ImportSettings, RowWriterOptions {
+  /** Throws `KvorumError` unless the caller may write a row. */
+  authorize: (row: RowRequest) => void;
+  /** Records a row that is about to be written. */
+  audit: (row: RowRequest) => void;
+}
+
+/** One row of an import, as it is authorized and audited. */
+export interface RowRequest {
+  type: 'row';
+  write: Write;
+  /** The row is only compared, as in a dry run. */
+  isRead: boolean;
+}
+
+/** Returns the permissions that a row requires. */
+export function permissionsOfRow({ write, isRead }: RowRequest): Need[] {
+  return isRead ? [{ verb: 'read', keys: write.key }] : permissionsOfWrite(write);
+}
+
+export interface ImportResult {
+  stored: number;
+  counts: RowWriter['counts'];
+  samples: RowWriter['samples'];
+  /** The dependent rows that were skipped because their owner is missing. */
+  ownerlessLines: number[];
+}
+
+/** A failed import. Its detail states which rows were stored. */
+export class ImportError extends KvorumError {
+  constructor(
+    code: ErrorCode,
+    detail: string,
+    readonly applied: 'nothing' | 'unknown',
+  ) {
+    super(code, detail);
+  }
+}
+
+/** Rows that are parsed, authorized and written together. */
+const windowRowsMax = 1_000;
+/** Rows that are written before throttling starts, so that small imports are never delayed. */
+const unthrottledRows = 4_000;
+const trailerFields = ['end', 'rows', 'omitted'];
+
+export class ImportFile {
+  private readonly writer: RowWriter;
+  private readonly deferred = new DeferredRows();
+  /** The validated rows of the current chunk. They are kept as text, which needs far less memory. */
+  private chunk: { line: number; text: string }[] = [];
+  private chunkBytes = 0;
+  private lines = 0;
+  private rows = 0;
+  private isComplete = false;
+  /** The last line that has been processed, and the last one whose write has started. */
+  private processedLine = 0;
+  private startedLine = 0;
+  private processedRows = 0;
+
+  constructor(private readonly options: ImportOptions) {
+    this.writer = new RowWriter(options);
+  }
+
+  /**
+   * Reads a file and stores its rows.
+   *
+   * @throws {@link ImportError}, or the error of `body`.
+   */
+  async run(body: AsyncIterable<Uint8Array>): Promise<ImportResult> {
+    const { valueBytesMax } = this.options.limits;
+    const splitter = new NdjsonLines(6 * valueBytesMax + 64 * 1024);
+    for await (const piece of body) {
+      const { lines, isTooLong } = splitter.push(piece);
+      for (const line of lines) await this.addLine(line);
+      const limit = `a value is at most ${valueBytesMax} bytes (--value-bytes-max)`;
+      if (isTooLong) throw this.failure('import-refused', `line ${this.lines + 1} is too long: ${limit}`);
+    }
+    await this.addLine(splitter.rest());
+    if (!this.isComplete && !this.options.isPartial) {
+      const found = `line ${this.lines}: the file is truncated: it ends after ${this.rows} rows without a trailer`;
+      throw this.failure('import-refused', `${found}; use ?partial=true to import it anyway`);
+    }
+    await this.storeChunk();
+    return this.finish();
+  }
+
+  /** Returns an error that states the progress of the import. */
+  failure(code: ErrorCode, problem: string): ImportError {
+    const { stored, uncertain } = this.writer;
+    if (stored + uncertain === 0)
+      return new ImportError(code, `${problem}. Nothing of it was stored.`, 'nothing');
+    const isPrefix = stored === this.processedRows && this.startedLine === this.processedLine;
+    const progress = isPrefix
+      ? `The first ${stored} rows were stored (lines 1 to ${this.processedLine}).`
+      : `${stored} rows from lines 1 to ${this.startedLine} were stored.`;
+    const doubt = uncertain === 0 ? '' : ` ${uncertain} more may have been stored.`;
+    // Other codes promise that nothing was applied.
+    const reported = code === 'import-interrupted' ? code : 'import-refused';
+    return new ImportError(reported, `${problem}. ${progress}${doubt}`, 'unknown');
+  }
+
+  private async addLine(bytes: Buffer): Promise<void> {
+    const line = (this.lines += 1);
+    if (!isUtf8(bytes)) throw this.invalidLine('invalid UTF-8; use base64 for binary values');
+    const text = bytes.toString('utf8').trim();
+    if (text === '') return;
+    if (this.isComplete) throw this.invalidLine('data follows the trailer');
+    const fields = this.parseObject(text);
+    if ('end' in fields) return this.acceptTrailer(fields);
+    this.authorize(this.parseRow(fields, line));
+    if (this.chunkBytes + bytes.length > thresholds.importChunkBytes) await this.storeChunk();
+    this.rows += 1;
+    this.chunk.push({ line, text });
+    this.chunkBytes += bytes.length;
+  }
+
+  private invalidLine(problem: string): ImportError {
+    return this.failure('import-refused', `line ${this.lines}: ${problem}`);
+  }
+
+  private parseObject(text: string): Record<string, unknown> {
+    try {
+      const parsed = JSON.parse(text) as unknown;
+      if (typeof parsed === 'object' && parsed !== null && !Array.isArray(parsed))
+        return parsed as Record<string, unknown>;
+    } catch {
+      // Reported below.
+    }
+    throw this.invalidLine('not a JSON object');
+  }
+
+  private acceptTrailer(fields: Record<string, unknown>): void {
+    const unknown = Object.keys(fields).find((name) => !trailerFields.includes(name));
+    if (unknown !== undefined) throw this.invalidLine(`unknown field ${quoted(unknown)}`);
+    const { end, rows } = fields;
+    if (end !== true || typeof rows !== 'number')
+      throw this.invalidLine('a trailer needs "end":true and "rows"');
+    if (rows !== this.rows)
+      throw this.invalidLine(`the file has ${this.rows} rows, but its trailer says ${rows}`);
+    this.isComplete = true;
+  }
+
+  private parseRow(fields: Record<string, unknown>, line: number): ImportRow {
+    const { limits, clock, existing } = this.options;
+    let row: ImportRow;
+    try {
+      row = parseImportRow(fields, `line ${line}`, limits, clock.wall());
+    } catch (error) {
+      throw error instanceof KvorumError ? this.failure('import-refused', rowProblem(fields, error)) : error;
+    }
+    const { write } = row;
+    const isPlainPut =
+      write.type === 'put' && write.condition.type === 'none' && write.expiry?.type !== 'keep';
+    if (existing !== null && !isPlainPut)
+      throw this.invalidLine('a deletion, a condition or "ttl":"keep" does not go with existing=');
+    row.line = line;
+    return row;
+  }
+
+  private requestFor({ write }: ImportRow, isRead: boolean): RowRequest {
+    // A comparison makes the write conditional.
+    return {
+      type: 'row',
+      write: this.options.existing === null ? write : { ...write, condition: ifAbsent },
+      isRead,
+    };
+  }
+
+  private authorize(row: ImportRow): void {
+    try {
+      this.options.authorize(this.requestFor(row, false));
+    } catch (error) {
+      if (!(error instanceof KvorumError)) throw error;
+      const problem =
+        this.writer.stored === 0 ? error.detail : error.detail.replace(/^Nothing was applied[.:] /, '');
+      throw this.failure(error.code, `Line ${row.line}: ${problem.replace(/\.$/, '')}`);
+    }
+  }
+
+  /** Stores the chunk in windows of distinct keys, so that the rows of one key are applied in order. */
+  private async storeChunk(): Promise<void> {
+    const { chunk } = this;
+    [this.chunk, this.chunkBytes] = [[], 0];
+    let window = new Map<string, ImportRow>();
+    for (const { line, text } of chunk) {
+      const row = this.parseRow(this.parseObject(text), line);
+      const hash = createHash('sha256').update(`${this.options.idempotencyKey}\n${line}\n`).update(text);
+      row.idempotencyKey = `import-${hash.digest('base64url').slice(0, 22)}`;
+      const key = keyText(row.write.key);
+      if (window.has(key) || window.size >= windowRowsMax) {
+        await this.storeWindow(window);
+        window = new Map();
+      }
+      window.set(key, row);
+    }
+    if (window.size > 0) await this.storeWindow(window);
+  }
+
+  private async storeWindow(window: ReadonlyMap<string, ImportRow>): Promise<void> {
+    if (this.processedRows >= unthrottledRows) await this.options.throttle();
+    const own = [...window.values()];
+    const { released, superseded } = this.deferred.release(new Set(window.keys()));
+    const rows = [...own, ...released];
+    // Permissions may have been revoked since the rows arrived.
+    for (const row of rows) this.authorize(row);
+    for (const row of own) this.options.audit(this.requestFor(row, this.options.isDryRun));
+    this.startedLine = own.at(-1)?.line ?? 0;
+    try {
+      for (const row of await this.writer.write(rows)) this.deferred.add(row);
+    } catch (error) {
+      throw error instanceof KvorumError ? this.failure(error.code, error.detail) : error;
+    }
+    // The result is the same as if they had been stored and then overwritten.
+    this.writer.counts.written += superseded;
+    this.processedLine = this.startedLine;
+    this.processedRows += own.length;
+  }
+
+  private finish(): ImportResult {
+    const { existing, reportsOwnerless } = this.options;
+    const { overflow, remaining } = this.deferred;
+    if (overflow !== null) {
+      const problem = `line ${overflow.firstLine}: too many rows precede their owner`;
+      throw this.ownerFailure(
+        `${problem}; import the file again to store them`,
+        overflow.count + remaining.length,
+      );
+    }
+    // An owner with an expiry time can legitimately be gone.
+    const missing = remaining.find(({ expiresAtMs }) => expiresAtMs === Infinity);
+    if (missing !== undefined && existing === null && !reportsOwnerless) {
+      const key = quoted(Buffer.from(missing.write.key).toString());
+      const problem = `the owner of ${key} does not exist, or is itself a dependent key, or the key has dependents`;
+      throw this.ownerFailure(`line ${missing.line}: ${problem}`, remaining.length);
+    }
+    const { stored, counts, samples } = this.writer;
+    const ownerlessLines = remaining.map(({ line }) => line);
+    return { stored, counts, samples, ownerlessLines };
+  }
+
+  private ownerFailure(problem: string, count: number): ImportError {
+    const { stored } = this.writer;
+    if (stored === 0) return this.failure('import-refused', problem);
+    const progress = `${count} dependent rows were not stored. The other rows were stored (${stored} in total).`;
+    return new ImportError('import-refused', `${problem}. ${progress}`, 'unknown');
+  }
+}

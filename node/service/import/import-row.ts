@@ -1,0 +1,85 @@
+/** Parses the rows of an import or a key restore into writes. */
+import type { KvorumError } from '../../../core/errors.js';
+import type { Limits } from '../../../core/limits.js';
+import { malformedBody } from '../row-form.js';
+import { deleteFields, parseDelete, parsePut, putFields } from '../write-fields.js';
+import { checkPut, ttlSecondsMax } from '../write.js';
+import type { Write } from '../write.js';
+
+export interface ImportRow {
+  write: Write;
+  /** The wall-clock time in milliseconds from which the row is skipped as expired; Infinity for never. */
+  expiresAtMs: number;
+  /** The line number in the file; 0 if there is no file. */
+  line: number;
+  /** Makes a retry of the row's write safe. Unused if the row is compared first. */
+  idempotencyKey: string;
+}
+
+type Fields = Readonly<Record<string, unknown>>;
+
+/** `version` is informational: the importing cluster assigns its own. */
+const knownFields = {
+  put: new Set([...putFields, 'expiresAt', 'version', 'deleted']),
+  delete: new Set([...deleteFields, 'version', 'deleted']),
+};
+const timestamp = /^(\d{4}-\d\d-\d\d)T([01]\d|2[0-3]):\d\d:\d\d(\.\d+)?(Z|[+-]\d\d:\d\d)$/;
+const shownLength = 60;
+
+/**
+ * Parses and validates a row.
+ *
+ * @param where - The position of the row, for error messages.
+ * @param wallMs - The current wall-clock time.
+ * @throws KvorumError if the row is invalid.
+ */
+export function parseImportRow(fields: Fields, where: string, limits: Limits, wallMs: number): ImportRow {
+  const { deleted = false, version = '', expiresAt } = fields;
+  if (typeof deleted !== 'boolean') throw malformedBody(where, 'deleted must be true or false');
+  if (typeof version !== 'string') throw malformedBody(where, 'version must be a string');
+  const unknown = Object.keys(fields).find((name) => !knownFields[deleted ? 'delete' : 'put'].has(name));
+  if (unknown !== undefined)
+    throw malformedBody(where, `unknown field ${quoted(unknown)}${deleted ? ' in a deleted row' : ''}`);
+  const permanent = { expiresAtMs: Infinity, line: 0, idempotencyKey: '' };
+  if (deleted) return { ...permanent, write: parseDelete(fields, where) };
+  const put = parsePut(fields, where, limits);
+  if (expiresAt === undefined) return { ...permanent, write: put };
+  const expiresAtMs = parseTimestamp(expiresAt, where);
+  const { expiry } = put;
+  if (expiry?.type === 'keep') throw malformedBody(where, 'expiresAt and "ttl":"keep" exclude each other');
+  // Of a dependent key, `expiresAt` is the owner's. Of `ttl` and `expiresAt`, the earlier applies.
+  if (expiry !== null && (expiry.type !== 'ttl' || wallMs + expiry.ttlMs < expiresAtMs))
+    return { ...permanent, write: put, expiresAtMs };
+  if (expiresAtMs - wallMs > ttlSecondsMax * 1_000)
+    throw malformedBody(where, `expiresAt must be at most ${ttlSecondsMax} seconds from now`);
+  put.expiry = { type: 'at', wallMs: expiresAtMs };
+  checkPut(put, where);
+  return { ...permanent, write: put, expiresAtMs };
+}
+
+function parseTimestamp(text: unknown, where: string): number {
+  const [matched = '', date = ''] = typeof text === 'string' ? (timestamp.exec(text) ?? []) : [];
+  const time = Date.parse(matched);
+  // Date.parse turns February 30 into a day in March.
+  if (!Number.isNaN(time) && new Date(date).toISOString().startsWith(date)) return time;
+  throw malformedBody(where, 'expiresAt must be an RFC 3339 timestamp such as 2030-01-31T12:00:00Z');
+}
+
+/** Returns the owner that a row names; null if it has none. */
+export function ownerOfRow({ write }: ImportRow): Uint8Array | null {
+  return write.type === 'put' && write.expiry?.type === 'owner' ? write.expiry.owner : null;
+}
+
+/**
+ * Describes why {@link parseImportRow} rejected a row, and identifies its key. The text does not state whether
+ * anything was applied, because earlier rows may have been.
+ */
+export function rowProblem({ key }: Fields, error: KvorumError): string {
+  const reason = error.detail.replace(/^Nothing was applied: /, '').replace(/\.$/, '');
+  return typeof key === 'string' ? `${reason}; the key is ${quoted(key)}` : reason;
+}
+
+/** Quotes a name from the input for an error message, and shortens it if it is long. */
+export function quoted(name: string): string {
+  return JSON.stringify(name.length > shownLength ? `${name.slice(0, shownLength)}...` : name);
+}

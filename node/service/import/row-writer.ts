@@ -1,0 +1,211 @@
+/** Writes the rows of an import or a key restore, retries temporary failures, and counts the outcomes. */
+import { Buffer } from 'node:buffer';
+import { KvorumError } from '../../../core/errors.js';
+import type { Limits } from '../../../core/limits.js';
+import type { Operation, ReadOutcome, WriteOutcome } from '../../../core/protocol/operation.js';
+import { holds } from '../../../core/rules.js';
+import { Batch } from '../../coordinator/batch.js';
+import type { BatchAnswers } from '../../coordinator/batch.js';
+import type { Clock, Store } from '../../ports.js';
+import { storeOperationOf, writeResultOf } from '../store-operations.js';
+import { ifAbsent, unconditional } from '../write.js';
+import type { Put, Write } from '../write.js';
+import { ownerOfRow } from './import-row.js';
+import type { ImportRow } from './import-row.js';
+
+/**
+ * - `written`: stored without a comparison.
+ * - `created`, `replaced`: stored after a comparison.
+ * - `equal`: the key already has the value.
+ * - `kept`: the key has another value, which is kept.
+ * - `conflict`: the row's own condition does not hold.
+ * - `expired`: the row's expiry time has passed.
+ */
+export type RowOutcome = 'written' | 'created' | 'replaced' | 'equal' | 'kept' | 'conflict' | 'expired';
+
+export interface RowWriterOptions {
+  store: Pick<Store, 'read' | 'write'>;
+  clock: Clock;
+  limits: Limits;
+  /**
+   * Compares each row with the current value, and writes it only if the key has not changed since. `keep` writes
+   * only absent keys. Null writes every row without a comparison.
+   */
+  existing: 'keep' | 'replace' | null;
+  /** Counts the outcomes without writing. Requires `existing`. */
+  isDryRun: boolean;
+}
+
+interface PendingRow {
+  row: ImportRow;
+  /** The outcome of an earlier attempt that may have been applied. */
+  uncertain: RowOutcome | null;
+}
+
+interface PlannedWrite {
+  pending: PendingRow;
+  write: Write;
+  /** If the write is applied. */
+  outcome: RowOutcome;
+}
+
+/** The rows of one attempt that are not settled. */
+interface Attempt {
+  failed: PendingRow[];
+  /** The reason for the first failure. */
+  reason: string;
+  ownerless: ImportRow[];
+}
+
+const retryForMs = 20_000;
+const retryPauseMs = 250;
+const samplesMax = 10;
+/**
+ * Dependent keys share a partition, and the primary loads the owner for each. This limit keeps one event loop
+ * iteration short enough for the primary to answer its heartbeats.
+ */
+const concurrentDependentsMax = 32;
+
+export class RowWriter {
+  readonly counts: Record<RowOutcome, number> = {
+    ...{ written: 0, created: 0, replaced: 0 },
+    ...{ equal: 0, kept: 0, conflict: 0, expired: 0 },
+  };
+  /** The first keys of each outcome that indicates a difference. */
+  readonly samples = { created: [] as string[], replaced: [] as string[], kept: [] as string[] };
+  /** The number of rows that may have been stored when {@link write} gave up. */
+  uncertain = 0;
+
+  constructor(readonly options: RowWriterOptions) {}
+
+  /** The number of rows that were stored, including deletions. */
+  get stored(): number {
+    const { written, created, replaced } = this.counts;
+    return this.options.isDryRun ? 0 : written + created + replaced;
+  }
+
+  /**
+   * Writes rows that have distinct keys. Dependent keys are written last.
+   *
+   * @returns The rows that were not written because their owner is missing or cannot own them.
+   * @throws KvorumError `import-interrupted` if a row fails for 20 seconds.
+   */
+  async write(rows: readonly ImportRow[]): Promise<ImportRow[]> {
+    await this.settle(rows.filter((row) => ownerOfRow(row) === null));
+    const dependents = rows.filter((row) => ownerOfRow(row) !== null);
+    const ownerless: ImportRow[] = [];
+    while (dependents.length > 0)
+      ownerless.push(...(await this.settle(dependents.splice(0, concurrentDependentsMax))));
+    return ownerless;
+  }
+
+  private async settle(rows: readonly ImportRow[]): Promise<ImportRow[]> {
+    const { clock } = this.options;
+    const ownerless: ImportRow[] = [];
+    let pending = rows.map((row): PendingRow => ({ row, uncertain: null }));
+    for (const giveUpAt = clock.now() + retryForMs; pending.length > 0;) {
+      const attempt: Attempt = { failed: [], reason: '', ownerless };
+      await this.apply(await this.plan(pending, attempt), attempt);
+      pending = attempt.failed;
+      if (pending.length === 0) break;
+      if (clock.now() >= giveUpAt) {
+        this.uncertain = pending.filter(({ uncertain }) => uncertain !== null).length;
+        throw new KvorumError('import-interrupted', attempt.reason);
+      }
+      await new Promise((resolve) => setTimeout(resolve, retryPauseMs));
+    }
+    return ownerless;
+  }
+
+  /** Returns the writes to attempt, and counts the rows that need none. */
+  private async plan(all: readonly PendingRow[], attempt: Attempt): Promise<PlannedWrite[]> {
+    const { clock, existing, isDryRun } = this.options;
+    const wallMs = clock.wall();
+    const live = all.filter(({ row }) => row.expiresAtMs > wallMs);
+    this.counts.expired += all.length - live.length;
+    if (existing === null)
+      return live.map((pending) => ({ pending, write: pending.row.write, outcome: 'written' }));
+    const planned: PlannedWrite[] = [];
+    const reads = live.map(({ row }) => {
+      return { key: row.write.key, consistency: 'linearizable', atLeast: null, headOnly: false } as const;
+    });
+    // Values are compared in the callback, because their memory belongs to the store.
+    const read = (index: number, found: ReadOutcome) => {
+      const pending = live[index];
+      if (pending?.row.write.type !== 'put') return;
+      if (found.type === 'notApplied') return fail(attempt, pending, found.detail);
+      const { outcome, write } = compare(pending.row.write, found, existing);
+      if (write !== null && !isDryRun) planned.push({ pending, write, outcome });
+      else this.count(pending.row, outcome === 'equal' ? (pending.uncertain ?? outcome) : outcome);
+    };
+    await this.execute(reads, { read });
+    return planned;
+  }
+
+  private async apply(planned: readonly PlannedWrite[], attempt: Attempt): Promise<void> {
+    const { clock, limits, existing } = this.options;
+    const operations = planned.map(({ write, pending }) =>
+      storeOperationOf(write, existing === null ? pending.row.idempotencyKey : '', limits, clock.wall()),
+    );
+    const write = (index: number, outcome: WriteOutcome) => {
+      const each = planned[index];
+      if (each !== undefined) this.record(each, outcome, attempt);
+    };
+    await this.execute(operations, { write });
+  }
+
+  private record({ pending, write, outcome }: PlannedWrite, stored: WriteOutcome, attempt: Attempt): void {
+    const result = writeResultOf(write, stored);
+    switch (result.type) {
+      case 'applied':
+      case 'absent':
+        return this.count(pending.row, outcome);
+      case 'preconditionFailed':
+        if (result.cause === 'noOwner') return void attempt.ownerless.push(pending.row);
+        if (this.options.existing === null) return this.count(pending.row, 'conflict');
+        return fail(attempt, pending, 'other clients keep changing the same keys');
+      case 'notApplied':
+        // The key identifies this row, so an earlier attempt stored it. That attempt had a longer TTL left.
+        if (result.reason === 'idempotencyConflict') return this.count(pending.row, outcome);
+        return fail(attempt, pending, result.detail);
+      case 'unknown':
+        return fail(attempt, { ...pending, uncertain: outcome }, result.reason);
+    }
+  }
+
+  private count({ write }: ImportRow, outcome: RowOutcome): void {
+    this.counts[outcome] += 1;
+    if (outcome !== 'created' && outcome !== 'replaced' && outcome !== 'kept') return;
+    if (this.samples[outcome].length < samplesMax)
+      this.samples[outcome].push(Buffer.from(write.key).toString());
+  }
+
+  private execute(operations: readonly Operation[], answers: Partial<BatchAnswers>): Promise<void> {
+    const ignore = () => undefined;
+    return new Promise((done) => {
+      new Batch(this.options.store, operations, { read: ignore, write: ignore, ...answers, done }).start();
+    });
+  }
+}
+
+function fail(attempt: Attempt, pending: PendingRow, reason: string): void {
+  attempt.failed.push(pending);
+  attempt.reason ||= reason;
+}
+
+/** Compares a row with the current value. The returned write is conditional on that value's version. */
+function compare(
+  put: Put,
+  found: Exclude<ReadOutcome, { type: 'notApplied' }>,
+  existing: 'keep' | 'replace',
+): { outcome: RowOutcome; write: Put | null } {
+  const guarded = (condition: Put['condition']): Put => {
+    return { ...put, condition: holds('returned-only-as-compared') ? condition : unconditional };
+  };
+  if (found.type === 'missing') return { outcome: 'created', write: guarded(ifAbsent) };
+  const { version, contentType, value } = found.row;
+  if (contentType === put.contentType && Buffer.compare(value, put.value) === 0)
+    return { outcome: 'equal', write: null };
+  if (existing === 'keep') return { outcome: 'kept', write: null };
+  return { outcome: 'replaced', write: guarded({ type: 'ifMatch', versions: [version] }) };
+}

@@ -1,0 +1,225 @@
+/**
+ * Lists keys together with their expiry.
+ *
+ * A key's expiry is stored in an internal row (`core/protocol/expiry.ts`), so one listing cannot return both.
+ * Each pair is made consistent in up to three steps:
+ *
+ * 1. An internal row names the version that it applies to. If that is the listed version, the two match.
+ * 2. Otherwise the key was permanent only if it still has the listed version after the internal rows were read.
+ * 3. A key that has changed is read again with its internal row, in one transaction.
+ */
+import { Buffer } from 'node:buffer';
+import { defaultLimits, keyBytesMost } from '../../core/limits.js';
+import { keyText } from '../../core/protocol/entry.js';
+import { deadlineKey, parseDeadline } from '../../core/protocol/expiry.js';
+import type { Deadline } from '../../core/protocol/expiry.js';
+import { placeAfter } from '../../core/protocol/key-range.js';
+import type { KeyRange } from '../../core/protocol/key-range.js';
+import type { NotApplied, Version } from '../../core/protocol/operation.js';
+import { bytesOfKeyText } from '../../core/protocol/queue.js';
+import type { RangeQuery } from '../../core/protocol/range-query.js';
+import { placeBytesMax } from '../../core/protocol/range-read.js';
+import type { RangePart, RangeRow } from '../../core/protocol/range-read.js';
+import type { Transaction, TransactionResult } from '../../core/protocol/transaction.js';
+import { holds } from '../../core/rules.js';
+import type { Store } from '../ports.js';
+import type { Caller, OperationContext } from './operation.js';
+import { noArguments, resultOf, transactionOperation } from './store-operations.js';
+
+/** A key with its expiry. A permanent key has neither of the two fields. */
+export interface ExpiringRow extends RangeRow {
+  /** The remaining TTL in milliseconds. */
+  leftMs?: number;
+  /** The owner of a dependent key. */
+  owner?: Uint8Array;
+}
+
+export interface ExpiringPage {
+  type: 'found';
+  rows: ExpiringRow[];
+  /** The key after which the next page starts; null on the last page. It may no longer exist. */
+  after: Uint8Array | null;
+}
+
+/** `write` is used for transactions that only read. */
+export type PageReader = Pick<Store, 'list' | 'write'>;
+
+/** A read that the store could not complete. */
+export class ReadFailure extends Error {
+  constructor(readonly outcome: NotApplied) {
+    super(outcome.detail);
+  }
+}
+
+const internalPageRows = 1_000;
+/** Bounds the memory of transactions that each return a value. */
+export const concurrentReadsMax = 8;
+
+/** Returns the access to the store that an operation needs for {@link listWithExpiry}. */
+export function readerFor(caller: Caller, context: OperationContext): PageReader {
+  return {
+    list: (query, done) => context.store.list(query, done),
+    write: (operation, done) => context.write(caller, operation, done),
+  };
+}
+
+/** Returns the key after which the next page starts; null on the last page. */
+export function lastKeyOf({ rows, next }: RangePart): Uint8Array | null {
+  return next === null ? null : (rows.at(-1)?.key ?? null);
+}
+
+/** Lists one page. Each row has the value, version and expiry that its key had at one time during the call. */
+export async function listWithExpiry(
+  store: PageReader,
+  query: RangeQuery,
+): Promise<ExpiringPage | NotApplied> {
+  try {
+    return await readPage(store, query);
+  } catch (error) {
+    if (error instanceof ReadFailure) return error.outcome;
+    throw error;
+  }
+}
+
+async function readPage(store: PageReader, query: RangeQuery): Promise<ExpiringPage> {
+  const page = await list(store, query);
+  const listed = page.rows;
+  const deadlines = await readDeadlines(store, query, listed);
+  const unmatched = listed.filter((row) => !deadlines.has(versionedName(row)));
+  const changed = holds('expiry-matches-version') ? await findChanged(store, query, unmatched) : [];
+  const current = new Map<RangeRow, ExpiringRow | null>(changed.map((row) => [row, null]));
+  const rows: ExpiringRow[] = [];
+  let [bytes, reread] = [0, 0];
+  for (const [index, row] of listed.entries()) {
+    // Values may have grown since they were listed.
+    if (bytes > query.bytesMax) return { type: 'found', rows, after: listed[index - 1]?.key ?? null };
+    if (row === changed[reread]) {
+      const group = changed.slice(reread, (reread += concurrentReadsMax));
+      await Promise.all(group.map(async (each) => current.set(each, await readAtomically(store, each.key))));
+    }
+    const found = current.has(row) ? current.get(row) : withDeadline(row, deadlines.get(versionedName(row)));
+    if (found === null || found === undefined) continue;
+    if (query.wanted !== 'values') found.value = row.value;
+    rows.push(found);
+    bytes += found.value.length;
+  }
+  return { type: 'found', rows, after: lastKeyOf(page) };
+}
+
+/** @param deadline - Its field `at` is the remaining time, as in a listing of internal rows. */
+function withDeadline(row: RangeRow, deadline: Deadline | undefined): ExpiringRow {
+  if (deadline === undefined) return row;
+  const { owner, at } = deadline;
+  return owner === undefined ? { ...row, leftMs: at } : { ...row, owner: bytesOfKeyText(owner) };
+}
+
+function versionedName({ key, version }: { key: Uint8Array; version: Version | null }): string {
+  return `${version?.epoch}-${version?.seq} ${keyText(key)}`;
+}
+
+/** Returns the smallest range that contains the rows of a page; null if there are none. */
+function spanOf(rows: readonly RangeRow[]): { start: Uint8Array; end: Uint8Array } | null {
+  const [one, other] = [rows[0]?.key, rows.at(-1)?.key];
+  if (one === undefined || other === undefined) return null;
+  const [first, last] = Buffer.compare(one, other) < 0 ? [one, other] : [other, one];
+  return { start: first, end: placeAfter(last) };
+}
+
+/** Returns the deadlines that apply to the listed versions, by `versionedName`. */
+async function readDeadlines(
+  store: PageReader,
+  query: RangeQuery,
+  rows: readonly RangeRow[],
+): Promise<Map<string, Deadline>> {
+  const deadlines = new Map<string, Deadline>();
+  const span = spanOf(rows);
+  if (span === null) return deadlines;
+  const names = new Set(rows.map(versionedName));
+  // Expiring keys are shorter than the limit, so a truncated bound selects the same ones.
+  const placeOf = (key: Uint8Array) => deadlineKey(key).subarray(0, placeBytesMax);
+  for (let start: Uint8Array | null = placeOf(span.start); start !== null;) {
+    const page = await list(store, internalQuery(query, { start, end: placeOf(span.end) }, 'values'));
+    for (const { key, value } of page.rows) {
+      const deadline = parseDeadline(value);
+      const name = versionedName({ key: key.subarray(2), version: deadline.version });
+      if (names.has(name)) deadlines.set(name, deadline);
+    }
+    start = page.next;
+  }
+  return deadlines;
+}
+
+/** Returns the rows whose keys cannot be confirmed to still have the listed version. */
+async function findChanged(
+  store: PageReader,
+  query: RangeQuery,
+  rows: readonly RangeRow[],
+): Promise<RangeRow[]> {
+  const span = spanOf(rows);
+  if (span === null) return [];
+  const page = await list(store, internalQuery(query, span, 'keys'));
+  const unchanged = new Set(page.rows.map(versionedName));
+  return rows.filter((row) => !unchanged.has(versionedName(row)));
+}
+
+function internalQuery(query: RangeQuery, range: KeyRange, wanted: RangeQuery['wanted']): RangeQuery {
+  return { ...query, range, wanted, isReverse: false, limit: internalPageRows };
+}
+
+/** Reads a key and its expiry in one transaction. Returns null if the key is absent. */
+async function readAtomically(store: PageReader, key: Uint8Array): Promise<ExpiringRow | null> {
+  const internal = deadlineKey(key);
+  const reads = internal.length > keyBytesMost ? [key] : [key, internal];
+  const { rows, numbers } = await readTransaction(store, {
+    conditions: [],
+    operations: [timeLeftOf(key)],
+    reads,
+  });
+  const [row, stored] = rows;
+  if (row === undefined || row.version === null) return null;
+  const deadline = stored === undefined || stored.version === null ? null : parseDeadline(stored.value);
+  const applies =
+    deadline !== null && versionedName({ key, version: deadline.version }) === versionedName(row);
+  return withDeadline(row, applies ? { ...deadline, at: numbers[0] ?? 0 } : undefined);
+}
+
+/**
+ * Returns the remaining TTL of a key in milliseconds: Infinity if it has none, and null if it is absent.
+ *
+ * @throws {@link ReadFailure}
+ */
+export async function readTimeLeft(store: PageReader, key: Uint8Array): Promise<number | null> {
+  const conditions = [{ key, version: null, exists: true }];
+  const { outcome, numbers } = await readTransaction(store, {
+    conditions,
+    operations: [timeLeftOf(key)],
+    reads: [],
+  });
+  const [leftMs = -1] = numbers;
+  if (outcome !== 'done') return null;
+  return leftMs < 0 ? Infinity : leftMs;
+}
+
+function timeLeftOf(key: Uint8Array): Transaction['operations'][number] {
+  return { ...noArguments, type: 'left', key };
+}
+
+function readTransaction(store: PageReader, transaction: Transaction): Promise<TransactionResult> {
+  return new Promise((resolve, reject) => {
+    store.write(transactionOperation(transaction, '', defaultLimits), (outcome) => {
+      const result = resultOf(outcome);
+      if (result !== null && result.outcome !== 'tooLarge') return resolve(result);
+      const detail = outcome.type === 'unknown' ? outcome.reason : 'a key changed while it was listed';
+      const failure: NotApplied = { type: 'notApplied', reason: 'unavailable', detail };
+      reject(new ReadFailure(outcome.type === 'notApplied' ? outcome : failure));
+    });
+  });
+}
+
+function list(store: PageReader, query: RangeQuery): Promise<RangePart> {
+  return new Promise((resolve, reject) => {
+    store.list(query, (result) =>
+      result.type === 'found' ? resolve(result) : reject(new ReadFailure(result)),
+    );
+  });
+}

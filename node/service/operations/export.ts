@@ -1,0 +1,128 @@
+/** Exports the keys in a range with their values and expiry times, one page at a time. */
+import { Buffer } from 'node:buffer';
+import { keyText } from '../../../core/protocol/entry.js';
+import { placeAfter } from '../../../core/protocol/key-range.js';
+import type { NotApplied } from '../../../core/protocol/operation.js';
+import type { RangeQuery } from '../../../core/protocol/range-query.js';
+import {
+  concurrentReadsMax,
+  listWithExpiry,
+  readerFor,
+  ReadFailure,
+  readTimeLeft,
+} from '../list-with-expiry.js';
+import type { ExpiringRow, PageReader } from '../list-with-expiry.js';
+import type { Caller, Operation, OperationContext } from '../operation.js';
+import { valueFields } from '../row-form.js';
+import { formatVersion } from '../versions.js';
+
+export interface ExportCommand {
+  type: 'export';
+  query: RangeQuery;
+  /** Omits keys with a TTL and dependent keys. */
+  omitsExpiring: boolean;
+}
+
+export interface ExportPage {
+  type: 'found';
+  /** The rows in the form that an import accepts. */
+  rows: object[];
+  /** The number of keys on this page that have no row. */
+  omitted: number;
+  /** The key after which the next page starts; null on the last page. */
+  after: Uint8Array | null;
+  /** Reads the page after a key as part of the same request. It may be repeated after a failure. */
+  readAfter: (key: Uint8Array) => Promise<ExportResult>;
+}
+
+export type ExportResult = ExportPage | NotApplied;
+
+export const exportKeys: Operation<ExportCommand, ExportResult> = {
+  access: 'read',
+
+  permissions: ({ query }) => [{ verb: 'read', keys: query.range }],
+
+  run(command, caller, context, done) {
+    void readPage(command, caller, context).then(done);
+  },
+};
+
+async function readPage(
+  command: ExportCommand,
+  caller: Caller,
+  context: OperationContext,
+): Promise<ExportResult> {
+  const { query, omitsExpiring } = command;
+  const store = readerFor(caller, context);
+  const page = await listWithExpiry(store, query);
+  if (page.type !== 'found') return page;
+  const included = page.rows.filter(({ leftMs, owner }) => {
+    // The row of a dependent key reveals the name and the expiry time of its owner.
+    if (owner !== undefined) return !omitsExpiring && context.permits(caller, { verb: 'read', keys: owner });
+    return !omitsExpiring || leftMs === undefined;
+  });
+  let owners: Map<string, number | null>;
+  try {
+    owners = await readOwners(store, included);
+  } catch (error) {
+    if (error instanceof ReadFailure) return error.outcome;
+    throw error;
+  }
+  // Taken after the reads, so that no expiry time is too early.
+  const wallMs = context.clock.wall();
+  const rows = included.flatMap((row) => {
+    const leftMs =
+      row.owner === undefined ? (row.leftMs ?? Infinity) : (owners.get(keyText(row.owner)) ?? null);
+    // A key does not outlive its owner, so it has been deleted too.
+    return leftMs === null ? [] : [formatRow(row, leftMs, wallMs)];
+  });
+  const readAfter = (key: Uint8Array) => {
+    const range = { ...query.range, start: placeAfter(key) };
+    return readPage({ ...command, query: { ...query, range } }, caller, context);
+  };
+  return { type: 'found', rows, omitted: page.rows.length - included.length, after: page.after, readAfter };
+}
+
+/** Returns the remaining TTLs of the rows' owners, by key text. See {@link readTimeLeft}. */
+async function readOwners(
+  store: PageReader,
+  rows: readonly ExpiringRow[],
+): Promise<Map<string, number | null>> {
+  const times = new Map<string, number | null>();
+  const owners = new Map(
+    rows.flatMap(({ owner }) => (owner === undefined ? [] : [[keyText(owner), owner] as const])),
+  );
+  for (const { key, leftMs = Infinity } of owners.size === 0 ? [] : rows)
+    if (owners.delete(keyText(key))) times.set(keyText(key), leftMs);
+  const remaining = [...owners];
+  while (remaining.length > 0) {
+    const group = remaining.splice(0, concurrentReadsMax);
+    await Promise.all(group.map(async ([name, owner]) => times.set(name, await readTimeLeft(store, owner))));
+  }
+  return times;
+}
+
+/**
+ * An expiring key has `ttl` in addition to `expiresAt`. It bounds the error if the importing cluster's clock is
+ * behind, and keeps the key from becoming permanent in release 0.2.0, which ignores `expiresAt`.
+ */
+function formatRow(
+  { key, value, contentType, version, owner }: ExpiringRow,
+  leftMs: number,
+  wallMs: number,
+): object {
+  const isExpiring = leftMs < Infinity;
+  return {
+    key: textOf(key),
+    ...valueFields(value),
+    type: contentType === '' ? undefined : contentType,
+    version: version === null ? undefined : formatVersion(version),
+    with: owner === undefined ? undefined : textOf(owner),
+    ttl: isExpiring && owner === undefined ? Math.max(1, leftMs) / 1_000 : undefined,
+    expiresAt: isExpiring ? new Date(Math.ceil(wallMs) + leftMs + 1).toISOString() : undefined,
+  };
+}
+
+function textOf(key: Uint8Array): string {
+  return Buffer.from(key.buffer, key.byteOffset, key.length).toString('utf8');
+}

@@ -1,0 +1,146 @@
+/** Exports and listings with expiry times, including keys that change while they are read. */
+import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from '@jest/globals';
+import { connect, exportKeys, importKeys } from '../../../client/index.js';
+import type { ExportRow } from '../../../client/export-format.js';
+import { keyText } from '../../../core/protocol/entry.js';
+import { deadlineKey } from '../../../core/protocol/expiry.js';
+import type { RangeQuery, RangeResult } from '../../../core/protocol/range-query.js';
+import { breakRule, mendRules } from '../../../core/rules.js';
+import { checkReply } from './contract.js';
+import { MemoryStore } from './memory-store.js';
+import { RunningApi } from './running-api.js';
+
+/** Lets a test change keys between the listing of the values and the next read. */
+class RacingStore extends MemoryStore {
+  afterListing: (() => Promise<unknown>) | null = null;
+
+  override list(query: RangeQuery, done: (result: RangeResult) => void): void {
+    const { afterListing } = this;
+    this.afterListing = null;
+    super.list(query, (result) => void Promise.resolve(afterListing?.()).then(() => done(result)));
+  }
+}
+
+const store = new RacingStore();
+const api = new RunningApi({}, { store });
+const client = () => connect(api.url(''));
+beforeAll(() => api.start());
+afterAll(() => api.stop());
+beforeEach(() => store.rows.clear());
+afterEach(mendRules);
+
+async function exportText(query = ''): Promise<string> {
+  return (await api.fetch(`/v1/export?${query}`)).text();
+}
+
+async function exportRows(query = ''): Promise<ExportRow[]> {
+  const lines = (await exportText(query)).trim().split('\n');
+  return lines.slice(0, -1).map((line) => JSON.parse(line) as ExportRow);
+}
+
+async function seed(): Promise<void> {
+  const kv = client();
+  await kv.put('{t}z-owner', 'o', { ttl: 600 });
+  await kv.put('{t}a-dependent', 'd', { with: '{t}z-owner' });
+  await kv.put('was-expiring', 'old', { ttl: 600 });
+  await kv.put('was-expiring', 'permanent');
+}
+
+describe('an export', () => {
+  it('includes expiring and dependent keys with their expiry time', async () => {
+    const earliest = Date.now() + 600_000;
+    await seed();
+    const [permanent, dependent, owner] = await exportRows();
+    expect(Object.keys(permanent ?? {})).toEqual(['key', 'value', 'type', 'version']);
+    expect(dependent).toMatchObject({ with: '{t}z-owner', expiresAt: owner?.expiresAt });
+    expect(dependent).not.toHaveProperty('ttl');
+    expect(owner?.ttl).toBeLessThanOrEqual(600);
+    expect(Date.parse(owner?.expiresAt ?? '')).toBeGreaterThanOrEqual(earliest);
+    expect(Date.parse(owner?.expiresAt ?? '')).toBeLessThanOrEqual(Date.now() + 600_002);
+  });
+
+  it('omits them on request, and counts them', async () => {
+    await seed();
+    expect(await exportText('omitExpiring=true')).toMatch(
+      /^\{"key":"was-expiring".*\n\{"end":true,"rows":1,"omitted":2\}\n$/,
+    );
+  });
+
+  it('returns the same rows one page at a time', async () => {
+    await seed();
+    const rows: ExportRow[] = [];
+    for (let after: string | undefined = ''; after !== undefined;) {
+      const response = await api.fetch(`/v1/export?limit=1${after && `&after=${encodeURIComponent(after)}`}`);
+      const body = Buffer.from(await checkReply('GET', '/v1/export', response)).toString();
+      const page = JSON.parse(body) as { keys: ExportRow[]; after?: string };
+      rows.push(...page.keys);
+      ({ after } = page);
+    }
+    const summary = (all: ExportRow[]) => all.map((row) => [row.key, row.with, 'expiresAt' in row]);
+    expect(summary(rows)).toEqual(summary(await exportRows()));
+  });
+
+  it('keeps expiry times and owners through the client', async () => {
+    await seed();
+    const before = await exportRows();
+    const file: string[] = [];
+    for await (const chunk of exportKeys(client())) file.push(chunk);
+    store.rows.clear();
+    expect(await importKeys(client(), file)).toMatchObject({ rows: 3, expired: 0, ownerless: 0 });
+    const after = await exportRows();
+    expect(after.map((row) => [row.key, row.value, row.with])).toEqual(
+      before.map((row) => [row.key, row.value, row.with]),
+    );
+    expect(after[2]?.ttl).toBeLessThanOrEqual(600.01);
+    expect(after[2]?.ttl).toBeGreaterThan(300);
+  });
+
+  it('bounds the chunks of the client by bytes', async () => {
+    const row = { version: { epoch: 3, seq: 1 }, contentType: '', value: Buffer.alloc(600_000, 'x') };
+    for (const key of ['a', 'b', 'c']) store.rows.set(key, row);
+    const lengths: number[] = [];
+    for await (const chunk of exportKeys(client())) lengths.push(chunk.length);
+    expect(lengths).toHaveLength(4);
+    expect(Math.max(...lengths)).toBeLessThan(2 ** 20);
+  });
+});
+
+describe.each([
+  ['an export', () => exportRows(), 'ttl'],
+  [
+    'a listing with expires=true',
+    async () =>
+      ((await (await api.fetch('/v1/keys?expires=true&values=true')).json()) as { keys: object[] }).keys,
+    'expiresIn',
+  ],
+])('%s of a key that changes while it is read', (_name, read, field) => {
+  const expiring = { [field]: expect.any(Number) as unknown };
+  beforeEach(() => client().put('a', 'old', { ttl: 600 }));
+
+  it('shows the new value with its TTL', async () => {
+    store.afterListing = () => client().put('a', 'new', { ttl: 600 });
+    expect(await read()).toMatchObject([{ value: 'new', ...expiring }]);
+  });
+
+  it('does not show a key that has expired as permanent', async () => {
+    const names = ['a', keyText(deadlineKey(Buffer.from('a')))];
+    store.afterListing = () => Promise.resolve(names.map((name) => store.rows.delete(name)));
+    expect(await read()).toEqual([]);
+  });
+
+  it('does not attach the TTL of an old value to a permanent one', async () => {
+    await client().put('a', 'permanent');
+    store.afterListing = () => client().put('a', 'new');
+    const [row] = await read();
+    expect(row).toMatchObject({ value: 'new' });
+    expect(row).not.toHaveProperty(field);
+  });
+
+  it('shows it as permanent when expiry-matches-version is disabled', async () => {
+    breakRule('expiry-matches-version');
+    store.afterListing = () => client().put('a', 'new', { ttl: 600 });
+    const [row] = await read();
+    expect(row).toMatchObject({ value: 'old' });
+    expect(row).not.toHaveProperty(field);
+  });
+});

@@ -1,0 +1,198 @@
+/** Imports through `/v1/import` and through the client, which must agree on the file format. */
+import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from '@jest/globals';
+import { connect, importKeys, verifyExport } from '../../../client/index.js';
+import type { Fetch, ImportOptions } from '../../../client/index.js';
+import { setThresholds } from '../../../core/thresholds.js';
+import { checkReply, problemIn } from './contract.js';
+import { RunningApi } from './running-api.js';
+
+const api = new RunningApi({ valueBytesMax: 1_000 });
+const client = (fetch?: Fetch) => connect(api.url(''), { fetch });
+beforeAll(() => api.start());
+afterAll(() => api.stop());
+beforeEach(() => api.store.rows.clear());
+afterEach(() => setThresholds());
+
+const fileOf = (rows: object[]) => rows.map((row) => `${JSON.stringify(row)}\n`).join('');
+const filler = (length: number) => Array.from({ length }, (_, at) => ({ key: `k${at}`, value: 'x' }));
+const inSeconds = (seconds: number) => new Date(Date.now() + seconds * 1_000).toISOString();
+const storedKeys = () => [...api.store.rows.keys()].filter((key) => !key.startsWith('\0'));
+
+function upload(body: string | Uint8Array, query = ''): Promise<Response> {
+  return api.fetch(`/v1/import?${query}`, { method: 'PUT', body });
+}
+
+async function ttlOf(key: string): Promise<number | null> {
+  const text = (await api.fetch(`/v1/kv/${key}?expires=true`)).headers.get('Kvorum-Expires-In');
+  return text === null ? null : Math.ceil(Number(text) / 100) * 100;
+}
+
+async function overHttp(rows: object[], { existing }: ImportOptions = {}): Promise<object> {
+  const response = await upload(fileOf(rows), `partial=true${existing ? `&existing=${existing}` : ''}`);
+  const body = JSON.parse(Buffer.from(await checkReply('PUT', '/v1/import', response)).toString()) as object;
+  if ('detail' in body) throw new Error(String(body.detail));
+  return body;
+}
+
+function overClient(rows: object[], options: ImportOptions = {}): Promise<object> {
+  return importKeys(client(), [fileOf(rows)], { partial: true, ...options });
+}
+
+describe.each([
+  ['HTTP', overHttp],
+  ['the client', overClient],
+])('an import through %s', (_name, load) => {
+  it.each([undefined, 'keep'] as const)('honors expiry times with existing=%s', async (existing) => {
+    const rows = [
+      { key: 'ttl', value: '', ttl: 590 },
+      { key: 'at', value: '', expiresAt: inSeconds(290) },
+      { key: 'earlier-at', value: '', ttl: 590, expiresAt: inSeconds(290) },
+      { key: 'earlier-ttl', value: '', ttl: 290, expiresAt: inSeconds(590) },
+      { key: 'permanent', value: '', version: '7-1' },
+      { key: '{t}dependent', value: '', with: '{t}expired', expiresAt: inSeconds(-1) },
+      { key: '{t}expired', value: '', ttl: 590, expiresAt: inSeconds(-1) },
+      { key: '{t}orphan', value: '', with: '{t}gone', expiresAt: inSeconds(590) },
+    ];
+    expect(await load(rows, { existing })).toMatchObject({ rows: 5, expired: 2, ownerless: 1 });
+    expect(await Promise.all(storedKeys().map(ttlOf))).toEqual([600, 300, 300, 300, null]);
+  });
+
+  it('supports the conditions and expiry options of other writes', async () => {
+    const { version } = await client().put('a', 'old', { ttl: 590 });
+    const rows = [
+      { key: 'a', value: 'ignored', ifAbsent: true },
+      { key: 'a', value: 'new', ifMatch: version, ttl: 'keep' },
+      { key: 'a', deleted: true, ifMatch: version },
+    ];
+    expect(await load(rows)).toMatchObject({ rows: 1, conflicts: 2 });
+    expect([(await client().get('a'))?.value, await ttlOf('a')]).toEqual(['new', 600]);
+  });
+
+  it.each([undefined, 'keep'] as const)(
+    'finds an owner in a later chunk with existing=%s',
+    async (existing) => {
+      setThresholds({ importChunkBytes: 10_000 });
+      const rows = [{ key: '{t}a', value: '', with: '{t}z' }, ...filler(1_001), { key: '{t}z', value: '' }];
+      expect(await load(rows, { existing })).toMatchObject({ rows: 1_003 });
+      expect(await (await api.fetch('/v1/export?prefix={t}')).text()).toContain('"with":"{t}z"');
+    },
+  );
+
+  it('keeps the last row of a key whose earlier row waits for its owner', async () => {
+    const first = { key: '{t}a', value: 'first', with: '{t}z' };
+    await load([first, ...filler(1_000), { key: '{t}a', value: 'last' }, { key: '{t}z', value: '' }]);
+    expect((await client().get('{t}a'))?.value).toBe('last');
+  });
+
+  it('stores the other rows and fails if a permanent owner is missing', async () => {
+    const rows = [...filler(2), { key: '{t}a', value: '', with: '{t}z' }];
+    await expect(load(rows)).rejects.toThrow(
+      /ine 3: the owner of "\{t\}a".*1 dependent rows were not stored.*2/,
+    );
+    expect(storedKeys()).toHaveLength(2);
+  });
+
+  it('reports the line of the file and the stored rows when a later chunk is rejected', async () => {
+    setThresholds({ importChunkBytes: 20_000 });
+    const failure = await load([...filler(1_200), { key: 'large', value: 'x'.repeat(1_001) }]).catch(String);
+    const stored = storedKeys().length;
+    expect(stored).toBeGreaterThan(0);
+    expect(failure).toMatch(new RegExp(`line 1201: .* ${stored} rows were stored.*lines 1 to ${stored}\\b`));
+    expect(failure).not.toContain('Nothing');
+  });
+});
+
+describe('an invalid file', () => {
+  const row = '{"key":"a","value":"x"}\n';
+  it.each([
+    ['Latin-1 text', '{"key":"\xe4","value":"x"}', 'invalid UTF-8'],
+    ['a truncated UTF-8 sequence', '{"key":"b","value":"x"}\xc3', 'invalid UTF-8'],
+    ['an unpaired surrogate', '{"key":"\\ud800","value":"x"}', 'surrogate'],
+    ['a row of a Consul export', '{"key":"b","flags":0,"value":"aGk="}', 'unknown field "flags"'],
+    ['a row of a listing', '{"key":"b","value":"","expiresIn":5}', 'unknown field "expiresIn"'],
+    ['a field from the prototype', '{"key":"b","value":"","__proto__":{}}', 'unknown field "__proto__"'],
+    ['a deletion with a value', '{"key":"b","deleted":true,"value":""}', 'unknown field "value"'],
+    ['a string for a flag', '{"key":"b","deleted":"true"}', 'deleted must be'],
+    ['two values', '{"key":"b","value":"","base64":""}', 'base64'],
+    ['invalid base64', '{"key":"b","base64":"a"}', 'base64'],
+    ['a TTL of zero', '{"key":"b","value":"","ttl":0}', 'ttl must be'],
+    ['a time without a zone', '{"key":"b","value":"","expiresAt":"2030-01-01T00:00:00"}', 'expiresAt'],
+    ['a date that does not exist', '{"key":"b","value":"","expiresAt":"2030-02-30T00:00:00Z"}', 'expiresAt'],
+    ['an owner with another tag', '{"key":"{a}b","value":"","with":"{b}c"}', 'same {tag}'],
+    ['an array', '[]', 'not a JSON object'],
+    ['half a line', '{"key":"b","va', 'not a JSON object'],
+    ['no trailer', '', 'truncated'],
+    ['a wrong row count', '{"end":true,"rows":2}', 'says 2'],
+    ['an unknown field in the trailer', '{"end":true,"rows":1,"key":"b"}', 'unknown field "key"'],
+  ])('with %s is rejected by the worker and the client', async (_name, line, text) => {
+    const file = Buffer.from(row + line, 'latin1');
+    const problem = await problemIn('PUT', '/v1/import', await upload(file));
+    expect(problem).toMatchObject({ code: 'import-refused', applied: 'nothing' });
+    const byteByByte = [...file].map((byte) => Uint8Array.of(byte));
+    for (const message of [problem.detail, await verifyExport(byteByByte).catch(String)]) {
+      expect(message).toContain('line 2');
+      expect(message).toContain(text);
+    }
+    expect(storedKeys()).toEqual([]);
+  });
+
+  it('stores nothing however many rows it has, up to 8 MiB', async () => {
+    const problem = await problemIn('PUT', '/v1/import', await upload(fileOf(filler(5_000))));
+    expect([problem.applied, storedKeys()]).toEqual(['nothing', []]);
+  });
+});
+
+describe('importKeys', () => {
+  it('does not apply a row twice when it retries a request', async () => {
+    let isFirst = true;
+    const lossy: Fetch = async (url, init) => {
+      const response = await fetch(url, init as RequestInit);
+      if (!isFirst || !url.includes('/v1/import')) return response;
+      isFirst = false;
+      for (const key of ['a', 'b']) await client().put(key, 'newer');
+      throw new Error('connection reset');
+    };
+    const rows = [
+      { key: 'a', value: 'imported' },
+      { key: 'b', value: 'imported', expiresAt: inSeconds(600) },
+    ];
+    expect(await importKeys(client(lossy), [fileOf(rows)], { partial: true })).toMatchObject({ rows: 2 });
+    for (const key of ['a', 'b']) expect((await client().get(key))?.value).toBe('newer');
+  });
+
+  it('rejects a row outside its collection', async () => {
+    const imported = importKeys(client().collection('users/'), [fileOf(filler(1))], { partial: true });
+    await expect(imported).rejects.toMatchObject({ code: 'invalid-export', applied: 'nothing' });
+  });
+
+  it('states what was stored when its source fails', async () => {
+    function* source() {
+      yield fileOf(filler(1_001));
+      throw new Error('disk error');
+    }
+    await expect(importKeys(client(), source())).rejects.toThrow(/disk error.* 1000 rows were stored/);
+    expect(storedKeys()).toHaveLength(1_000);
+  });
+});
+
+describe('verifyExport', () => {
+  it('reports absent, different and permanent keys, and skips expired rows', async () => {
+    await overHttp(['same', 'different', 'permanent'].map((key) => ({ key, value: 'x' })));
+    await overHttp([{ key: 'expiring', value: 'x', ttl: 600 }]);
+    const rows = [
+      { key: 'same', base64: btoa('x') },
+      { key: 'absent', value: 'x' },
+      { key: 'different', value: 'y' },
+      ...['permanent', 'expiring'].map((key) => ({ key, value: 'x', expiresAt: inSeconds(600) })),
+      { key: 'expired', value: 'x', expiresAt: inSeconds(-1) },
+    ];
+    const found: string[][] = [];
+    const options = {
+      partial: true,
+      against: client(),
+      onDifference: (...each: string[]) => found.push(each),
+    };
+    expect(await verifyExport([fileOf(rows)], options)).toEqual({ rows: 6, expired: 1, different: 3 });
+    expect(found).toEqual(['absent', 'different', 'permanent'].map((name) => [name, name]));
+  });
+});
