@@ -12,8 +12,9 @@ export interface DeleteKeysOptions extends CallOptions {
 }
 
 /**
- * Resolves to how many keys were deleted. One that is written meanwhile may stay. If the call fails some may
- * be deleted: call again.
+ * Deletes all keys with a prefix, and returns how many it deleted. Dependent keys with another prefix are deleted
+ * with their owner, but not counted. A key that is written concurrently may remain. If the call fails, some keys
+ * may have been deleted; call it again.
  *
  *     await deleteKeys(kv, { prefix: 'tmp/' });
  */

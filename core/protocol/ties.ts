@@ -25,7 +25,7 @@ export function markKey(owner: Uint8Array): Uint8Array {
 }
 
 /** The mark of an owner, and behind it all ties. */
-export function tiesOf(owner: Uint8Array): KeyRange {
+export function tiesOf(owner: Uint8Array): { start: Uint8Array; end: Uint8Array } {
   const end = markKey(owner);
   end[end.length - 1] = 1;
   return { start: markKey(owner), end };

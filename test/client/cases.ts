@@ -6,6 +6,7 @@ import { equal, throws } from './case-checks.js';
 import type { ClientCase } from './case-checks.js';
 import { manyKeysCases } from './many-keys-cases.js';
 import { queueCases } from './queue-cases.js';
+import { transferCases } from './transfer-cases.js';
 import {
   bytes,
   ConflictError,
@@ -203,7 +204,12 @@ const calls: ClientCase[] = [
 
 /** Those that need nothing but requests for one key. */
 export const keyCases: readonly ClientCase[] = [...values, ...conditions, ...calls];
-export const clientCases: readonly ClientCase[] = [...keyCases, ...manyKeysCases, ...queueCases];
+export const clientCases: readonly ClientCase[] = [
+  ...keyCases,
+  ...manyKeysCases,
+  ...queueCases,
+  ...transferCases,
+];
 
 /** Each with keys of its own, so that they can run at once, and again on the same store. */
 export function runCase({ run }: ClientCase, kv: Collection<string>, number: number): Promise<void> {

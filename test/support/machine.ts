@@ -42,6 +42,7 @@ const needs = {
   helm: { isHere: () => succeeds(helmProgram, 'version'), from: 'https://helm.sh, or KVORUM_HELM' },
   java: { isHere: () => succeeds('javac', '-version'), from: 'apt-get install default-jdk, 17 or newer' },
   linux: { isHere: () => process.platform === 'linux', from: 'a machine with Linux' },
+  nginx: { isHere: () => succeeds('nginx', '-v'), from: 'apt-get install nginx-light' },
   prometheus: {
     isHere: () => succeeds('prometheus', '--version') && succeeds('promtool', '--version'),
     from: 'apt-get install prometheus',

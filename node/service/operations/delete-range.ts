@@ -1,10 +1,15 @@
 /**
  * Deletes the keys in a range, page by page. Each key is deleted only in the version that was listed, so a
  * concurrent write is not lost.
+ *
+ * Owners are deleted last. Otherwise the cascade would remove their dependent keys without counting them.
  */
 import { keyText } from '../../../core/protocol/entry.js';
 import type { KeyRange } from '../../../core/protocol/key-range.js';
+import type { RangeQuery } from '../../../core/protocol/range-query.js';
+import { placeBytesMax } from '../../../core/protocol/range-read.js';
 import type { RangeRow } from '../../../core/protocol/range-read.js';
+import { allTies, markKey, tiesOf } from '../../../core/protocol/ties.js';
 import { KeyOrderedRun } from '../../coordinator/batch.js';
 import type { Caller, Operation, OperationContext } from '../operation.js';
 import type { StoreFailure, WriteResult } from '../store-operations.js';
@@ -26,6 +31,8 @@ export type DeleteRangeResult =
 /** No further page is started after this time. */
 const timeLimitMs = 5_000;
 const pageRows = 500;
+/** Limits the owners that wait for the end of the range. */
+const postponedMax = 5_000;
 
 export const deleteRange: Operation<DeleteRangeCommand, DeleteRangeResult> = {
   access: 'write',
@@ -41,6 +48,7 @@ export const deleteRange: Operation<DeleteRangeCommand, DeleteRangeResult> = {
 class RangeDeletion {
   private deleted = 0;
   private failure: StoreFailure | null = null;
+  private readonly postponed: RangeRow[] = [];
   private readonly endsAt: number;
 
   constructor(
@@ -53,20 +61,44 @@ class RangeDeletion {
   }
 
   deletePage(start: Uint8Array): void {
-    const { context, caller } = this;
-    context.store.list(rangeQuery({ ...this.range, start }, pageRows, 'keys'), (page) => {
+    const { store } = this.context;
+    store.list(rangeQuery({ ...this.range, start }, pageRows, 'keys'), (page) => {
       if (page.type !== 'found') return this.stop(page);
-      new KeyOrderedRun(page.rows.map(deletionOf), {
-        keyOf: ({ key }) => keyText(key),
-        weightOf: () => 1,
-        perform: (command, _index, performed) =>
-          context.run(deleteKey, command, caller, (result) => {
-            this.count(result);
-            performed();
-          }),
-        done: () => this.continueAt(page.next),
-      }).start();
+      const [first, last] = [page.rows[0], page.rows.at(-1)];
+      if (first === undefined || last === undefined) return this.afterPage(page.next);
+      store.list(ownersQuery(first.key, last.key), (found) => {
+        if (found.type !== 'found') return this.stop(found);
+        const marks = new Set(found.rows.map(({ key }) => keyText(key)));
+        const isOwner = ({ key }: RangeRow) => marks.size > 0 && marks.has(keyText(markKey(key)));
+        this.postponed.push(...page.rows.filter(isOwner));
+        this.deleteRows(
+          page.rows.filter((row) => !isOwner(row)),
+          () => this.afterPage(page.next),
+        );
+      });
     });
+  }
+
+  private afterPage(next: Uint8Array | null): void {
+    // The next request finds postponed owners again, but each request must make progress.
+    const isStuck = this.deleted === 0 && this.context.clock.now() >= this.endsAt;
+    const isDue = next === null || isStuck || this.postponed.length >= postponedMax;
+    if (isDue && this.failure === null)
+      this.deleteRows(this.postponed.splice(0), () => this.continueAt(next));
+    else this.continueAt(next);
+  }
+
+  private deleteRows(rows: readonly RangeRow[], done: () => void): void {
+    new KeyOrderedRun(rows.map(deletionOf), {
+      keyOf: ({ key }) => keyText(key),
+      weightOf: () => 1,
+      perform: (command, _index, performed) =>
+        this.context.run(deleteKey, command, this.caller, (result) => {
+          this.count(result);
+          performed();
+        }),
+      done,
+    }).start();
   }
 
   private count(result: WriteResult): void {
@@ -86,6 +118,17 @@ class RangeDeletion {
     const { deleted } = this;
     this.done(deleted > 0 ? { type: 'deleted', deleted, complete: false } : { type: 'failed', failure });
   }
+}
+
+/** Returns a query that lists the `markKey` of each owner from `first` to `last`. */
+function ownersQuery(first: Uint8Array, last: Uint8Array): RangeQuery {
+  // Owners are shorter than the limit, so a truncated bound selects the same ones.
+  const range = {
+    start: markKey(first).subarray(0, placeBytesMax),
+    end: tiesOf(last).end.subarray(0, placeBytesMax),
+  };
+  // The delimiter collapses the internal rows of one owner.
+  return { ...rangeQuery(range, 2 * pageRows, 'keys'), prefix: allTies.start, delimiter: Uint8Array.of(0) };
 }
 
 function deletionOf({ key, version }: RangeRow): DeleteCommand {

@@ -1,0 +1,31 @@
+/** The row of a dependent key reveals its owner, so exporting it requires permission to read the owner. */
+import { afterAll, beforeAll, expect, it } from '@jest/globals';
+import { admin, callers, leaksIn, SecuredApi } from './secured-api.js';
+
+const secured = new SecuredApi();
+beforeAll(async () => {
+  await secured.api.start();
+  await secured.send({ method: 'PUT', target: '/v1/kv?key={t}b/canary-b&ttl=600', body: '' }, admin);
+  await secured.send(
+    { method: 'PUT', target: '/v1/kv?key={t}a/dependent&with={t}b/canary-b', body: '' },
+    admin,
+  );
+});
+afterAll(() => secured.api.stop());
+
+async function exportAs(name: string): Promise<string> {
+  const token = callers.find((caller) => caller.name === name)?.token ?? null;
+  return (await secured.send({ method: 'GET', target: '/v1/export?prefix={t}a/d' }, token)).text;
+}
+
+it('exports a dependent key with the expiry time of an owner outside the range', async () => {
+  expect(await exportAs('read+owner')).toMatch(
+    /"with":"\{t\}b\/canary-b","expiresAt":".*\n\{"end":true,"rows":1\}/,
+  );
+});
+
+it('omits and counts a dependent key whose owner the client may not read', async () => {
+  const text = await exportAs('read');
+  expect(text).toContain('{"end":true,"rows":0,"omitted":1}');
+  expect(leaksIn(text, ['read'])).toEqual([]);
+});
