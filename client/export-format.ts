@@ -18,6 +18,8 @@ export interface ExportRow {
   ttl?: number | 'keep';
   /** The expiry time of the key or of its owner, in RFC 3339 format. */
   expiresAt?: string;
+  /** The end of the delay of a job, in RFC 3339 format. */
+  notBefore?: string;
   /** The owner of a dependent key. */
   with?: string;
   deleted?: boolean;
@@ -40,6 +42,7 @@ const textFields = [
   'type',
   'version',
   'expiresAt',
+  'notBefore',
   'with',
   'ifMatch',
   'ifNoneMatch',
@@ -174,6 +177,8 @@ function rowProblem(fields: Record<string, unknown>): string | undefined {
   if ((value === undefined) === (base64 === undefined)) return 'a row needs either value or base64';
   if (base64 !== undefined && (base64.length % 4 !== 0 || !base64Text.test(base64)))
     return 'base64 is not valid padded base64';
+  if (row.notBefore !== undefined && !isTimestamp(row.notBefore))
+    return 'notBefore must be an RFC 3339 timestamp';
   return expiryProblem(key, row);
 }
 

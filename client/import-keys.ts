@@ -49,7 +49,7 @@ const requestLengthMax = 2 ** 20;
 const deferredLengthMax = 32 * 2 ** 20;
 const deferredRowOverhead = 100;
 const samplesMax = 10;
-const strictFields = ['with', 'expiresAt', 'ifAbsent', 'ifMatch', 'ifNoneMatch'];
+const strictFields = ['with', 'expiresAt', 'notBefore', 'ifAbsent', 'ifMatch', 'ifNoneMatch'];
 
 /**
  * Imports an export file. It reads the source once and sends it in requests of about 1 MiB, which are retried

@@ -67,6 +67,7 @@ export class KeySource {
         prefix: Buffer.from(this.task.prefix),
         // Measured per partition, so that the duration of a restore does not extend TTLs.
         passedMs: Math.max(0, this.wall() - this.store.instantMs),
+        wallMs: this.wall(),
         ended: () => void (ended += 1),
       };
       try {

@@ -6,7 +6,9 @@ import { Buffer } from 'node:buffer';
 import { keyText } from '../../core/protocol/entry.js';
 import { deadlineKey, parseDeadline } from '../../core/protocol/expiry.js';
 import type { Deadline } from '../../core/protocol/expiry.js';
+import { isDelay } from '../../core/protocol/job-records.js';
 import { rangeOfPrefix } from '../../core/protocol/key-range.js';
+import { claimKey } from '../../core/protocol/queue.js';
 import { holds } from '../../core/rules.js';
 import type { ReturnedRow } from '../../platform/restore/key-reader.js';
 import type { RestoredPartition } from '../backup/restored-partition.js';
@@ -17,6 +19,8 @@ export interface WantedKeys {
   prefix: Uint8Array;
   /** Since the instant that the backup shows. */
   passedMs: number;
+  /** The current wall-clock time. */
+  wallMs: number;
   /** Told of each key whose time is over by now: an old session or lock must not begin again. */
   ended: () => void;
 }
@@ -26,15 +30,17 @@ type Source = Pick<RestoredPartition, 'rows' | 'logTime'>;
 /** Keys that end with others come after all that do not. */
 export function* returnedRows(
   source: Source,
-  { prefix, passedMs, ended }: WantedKeys,
+  { prefix, passedMs, wallMs, ended }: WantedKeys,
 ): Generator<ReturnedRow, void, undefined> {
   const range = rangeOfPrefix(prefix);
-  const deadlines = deadlinesOf(source, prefix);
-  const deadlineOf = ({ key, epoch, seq }: StoredRow): Deadline | undefined => {
-    const deadline = deadlines.get(keyText(key));
-    // One of an earlier value, which does not end this one.
-    const isOwn = deadline?.version.epoch === epoch && deadline.version.seq === seq;
-    return isOwn ? deadline : undefined;
+  const deadlineOf = readDeadlines(source, prefix, deadlineKey);
+  const claimOf = readDeadlines(source, prefix, claimKey);
+  const rowOf = (row: StoredRow): ReturnedRow => {
+    const claim = claimOf(row);
+    const delayMs = claim !== undefined && isDelay(claim) ? claim.at - source.logTime - passedMs : 0;
+    return delayMs > 0
+      ? { ...formatRow(row), notBefore: new Date(wallMs + delayMs).toISOString() }
+      : formatRow(row);
   };
   let hasTied = false;
   for (const row of source.rows(range)) {
@@ -52,14 +58,22 @@ export function* returnedRows(
   }
 }
 
-function deadlinesOf(source: Source, prefix: Uint8Array): ReadonlyMap<string, Deadline> {
+/** Returns a function that finds the deadline of a row. A deadline of an earlier version does not apply. */
+function readDeadlines(
+  source: Source,
+  prefix: Uint8Array,
+  internalKey: (key: Uint8Array) => Uint8Array,
+): (row: StoredRow) => Deadline | undefined {
   const deadlines = new Map<string, Deadline>();
-  for (const { key, value } of source.rows(rangeOfPrefix(deadlineKey(prefix))))
-    deadlines.set(keyText(key.subarray(2)), parseDeadline(value));
-  return deadlines;
+  for (const { key, value } of source.rows(rangeOfPrefix(internalKey(prefix))))
+    deadlines.set(keyText(key), parseDeadline(value));
+  return ({ key, epoch, seq }) => {
+    const deadline = deadlines.size === 0 ? undefined : deadlines.get(keyText(internalKey(key)));
+    return deadline?.version.epoch === epoch && deadline.version.seq === seq ? deadline : undefined;
+  };
 }
 
-function rowOf({ key, value, contentType }: StoredRow): ReturnedRow {
+function formatRow({ key, value, contentType }: StoredRow): ReturnedRow {
   const type = contentType === '' ? {} : { type: contentType };
   return { key: Buffer.from(key).toString('utf8'), ...valueFields(value), ...type };
 }

@@ -13,14 +13,16 @@ import { defaultLimits, keyBytesMost } from '../../core/limits.js';
 import { keyText } from '../../core/protocol/entry.js';
 import { deadlineKey, parseDeadline } from '../../core/protocol/expiry.js';
 import type { Deadline } from '../../core/protocol/expiry.js';
+import { isDelay } from '../../core/protocol/job-records.js';
 import { placeAfter } from '../../core/protocol/key-range.js';
 import type { KeyRange } from '../../core/protocol/key-range.js';
 import type { NotApplied, Version } from '../../core/protocol/operation.js';
-import { bytesOfKeyText } from '../../core/protocol/queue.js';
+import { bytesOfKeyText, claimKey } from '../../core/protocol/queue.js';
 import type { RangeQuery } from '../../core/protocol/range-query.js';
 import { placeBytesMax } from '../../core/protocol/range-read.js';
 import type { RangePart, RangeRow } from '../../core/protocol/range-read.js';
 import type { Transaction, TransactionResult } from '../../core/protocol/transaction.js';
+import { hasTag } from '../../core/ring/hash.js';
 import { holds } from '../../core/rules.js';
 import type { Store } from '../ports.js';
 import type { Caller, OperationContext } from './operation.js';
@@ -84,7 +86,7 @@ export async function listWithExpiry(
 async function readPage(store: PageReader, query: RangeQuery): Promise<ExpiringPage> {
   const page = await list(store, query);
   const listed = page.rows;
-  const deadlines = await readDeadlines(store, query, listed);
+  const deadlines = await readDeadlines(store, query, listed, deadlineKey);
   const unmatched = listed.filter((row) => !deadlines.has(versionedName(row)));
   const changed = holds('expiry-matches-version') ? await findChanged(store, query, unmatched) : [];
   const current = new Map<RangeRow, ExpiringRow | null>(changed.map((row) => [row, null]));
@@ -125,23 +127,49 @@ function spanOf(rows: readonly RangeRow[]): { start: Uint8Array; end: Uint8Array
   return { start: first, end: placeAfter(last) };
 }
 
-/** Returns the deadlines that apply to the listed versions, by `versionedName`. */
+/**
+ * Returns the remaining delay in milliseconds of each row that is a delayed job.
+ *
+ * @throws {@link ReadFailure}
+ */
+export async function readDelays(
+  store: PageReader,
+  query: RangeQuery,
+  rows: readonly RangeRow[],
+): Promise<Map<RangeRow, number>> {
+  const jobs = rows.filter(({ key }) => hasTag(key));
+  const records = await readDeadlines(store, query, jobs, claimKey);
+  const delays = new Map<RangeRow, number>();
+  for (const job of jobs) {
+    const record = records.get(versionedName(job));
+    if (record !== undefined && isDelay(record)) delays.set(job, record.at);
+  }
+  return delays;
+}
+
+/**
+ * Returns the deadlines that apply to the listed versions, by `versionedName`.
+ *
+ * @param internalKey - Prefixes a key to give the name of its deadline.
+ */
 async function readDeadlines(
   store: PageReader,
   query: RangeQuery,
   rows: readonly RangeRow[],
+  internalKey: (key: Uint8Array) => Uint8Array,
 ): Promise<Map<string, Deadline>> {
   const deadlines = new Map<string, Deadline>();
   const span = spanOf(rows);
   if (span === null) return deadlines;
   const names = new Set(rows.map(versionedName));
   // Expiring keys are shorter than the limit, so a truncated bound selects the same ones.
-  const placeOf = (key: Uint8Array) => deadlineKey(key).subarray(0, placeBytesMax);
+  const placeOf = (key: Uint8Array) => internalKey(key).subarray(0, placeBytesMax);
+  const prefixBytes = internalKey(new Uint8Array(0)).length;
   for (let start: Uint8Array | null = placeOf(span.start); start !== null;) {
     const page = await list(store, internalQuery(query, { start, end: placeOf(span.end) }, 'values'));
     for (const { key, value } of page.rows) {
       const deadline = parseDeadline(value);
-      const name = versionedName({ key: key.subarray(2), version: deadline.version });
+      const name = versionedName({ key: key.subarray(prefixBytes), version: deadline.version });
       if (names.has(name)) deadlines.set(name, deadline);
     }
     start = page.next;

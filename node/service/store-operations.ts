@@ -60,7 +60,8 @@ export function storeOperationOf(
   const { type, key, condition: precondition } = write;
   if (type === 'delete') return { type, key, value: noValue, contentType: '', precondition, idempotencyKey };
   const { value, contentType, expiry } = write;
-  if (expiry === null) return { type, key, value, contentType, precondition, idempotencyKey };
+  if (expiry === null && write.notBeforeMs === undefined)
+    return { type, key, value, contentType, precondition, idempotencyKey };
   return keyTransaction(key, precondition, operationsOfPut(write, wallMs), idempotencyKey, limits);
 }
 
@@ -80,11 +81,14 @@ export function keyTransaction(
 
 /** Returns the transaction operations of a put. */
 export function operationsOfPut(
-  { key, value, contentType, expiry }: Put,
+  { key, value, contentType, expiry, notBeforeMs = 0 }: Put,
   wallMs = 0,
 ): TransactionOperation[] {
   const put: TransactionOperation = { ...noArguments, type: 'put', key, contentType, value };
-  return expiry === null ? [put] : [put, expiryOperation(key, expiry, wallMs)];
+  const operations = expiry === null ? [put] : [put, expiryOperation(key, expiry, wallMs)];
+  if (notBeforeMs > wallMs)
+    operations.push({ ...noArguments, type: 'defer', key, by: Math.ceil(notBeforeMs - wallMs) });
+  return operations;
 }
 
 function expiryOperation(key: Uint8Array, expiry: Expiry, wallMs: number): TransactionOperation {
@@ -127,6 +131,7 @@ function needsCurrentPrimary({ conditions, operations }: Transaction): boolean {
   const appends = operations.filter(({ type }) => type === 'append');
   if (appends.some(({ by }) => by > 0) || operations.some(({ type }) => type === 'redrive')) return true;
   if (new Set(appends.map(({ key }) => keyText(key))).size < appends.length) return true;
+  if (operations.length > 1 && operations.some(({ type }) => type === 'defer')) return true;
   return operations.length > 2 && operations.some(({ type }) => type === 'tie' || type === 'keep');
 }
 

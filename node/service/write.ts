@@ -37,6 +37,8 @@ export interface Put {
   condition: Condition;
   /** Null makes the key permanent. */
   expiry: Expiry | null;
+  /** The wall-clock time until which the key cannot be claimed as a job. Used by imports and restores. */
+  notBeforeMs?: number;
 }
 
 export interface Delete {

@@ -17,6 +17,8 @@ export interface ReturnedRow {
   ttl?: number;
   /** The key that it ends with. */
   with?: string;
+  /** The end of the delay of a job, in RFC 3339 format. */
+  notBefore?: string;
 }
 
 export interface KeyReaderTask {

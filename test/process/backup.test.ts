@@ -168,7 +168,7 @@ it('does not revive a key that expired after the backup of an idle partition', a
   const target = new KeyedTarget(new FolderTarget(place), keysFor([], { KVORUM_BACKUP_IDENTITY: keyFile }));
   const reader = await BackupReader.open(target, (await listBackups(target))[0]?.folder ?? '', folder);
   const restored = await reader.partition(partitionOf(Buffer.from('session'), 8));
-  const wanted = { prefix: Buffer.from('session'), passedMs: 0, ended: () => undefined };
+  const wanted = { prefix: Buffer.from('session'), passedMs: 0, wallMs: 0, ended: () => undefined };
   // On a very slow machine the key expires before the backup is taken.
   const [{ ttl = Infinity } = { ttl: 0 }] = returnedRows(restored, wanted);
   restored.close();

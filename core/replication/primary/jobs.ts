@@ -152,6 +152,23 @@ export function defer(
   return giveUpIfExhausted(target, held) ?? delay(target, delayMs, attempts);
 }
 
+/** Delays a job that an earlier operation of the transaction has written, by `by` milliseconds. */
+export function delayWritten(
+  { key: job, by }: TransactionOperation,
+  state: KeyState,
+  moment: Moment,
+): JobChanges {
+  return {
+    changes: writeRecord(
+      claimName(job),
+      state.of(claimKey(job)),
+      by,
+      { attempts: 0, delivery: null },
+      moment,
+    ),
+  };
+}
+
 /** Moves a dead-lettered job back to its original key. Returns null if it cannot, or if that key exists. */
 export function redrive(job: Uint8Array, state: KeyState, moment: Moment): JobChanges | null {
   const [current, original] = [state.of(job), originalJobKey(job)];

@@ -32,7 +32,7 @@ import {
   remove,
 } from './expiring.js';
 import type { Moment } from './expiring.js';
-import { append, claim, defer, isTooMuch, redrive, release, renewClaim } from './jobs.js';
+import { append, claim, defer, delayWritten, isTooMuch, redrive, release, renewClaim } from './jobs.js';
 import type { JobChanges } from './jobs.js';
 import { close, endTied, isClosed, isOwner, tie } from './ties.js';
 import type { Owner } from './ties.js';
@@ -177,7 +177,9 @@ function perform(
       return job === null ? { changes: [] } : claim(operation, job, state, moment);
     }
     case 'defer':
-      return defer(operation, state, moment);
+      return state.pending(key) === undefined
+        ? defer(operation, state, moment)
+        : delayWritten(operation, state, moment);
     case 'release':
       return release(operation, state, moment);
     case 'redrive':

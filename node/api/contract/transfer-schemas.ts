@@ -11,9 +11,10 @@ const exportRow = object(
     version,
     ttl: { type: 'number', description: 'The remaining TTL in seconds.' },
     expiresAt: { ...text, format: 'date-time', description: 'The expiry time of the key or of its owner.' },
+    notBefore: { ...text, format: 'date-time', description: 'The end of the delay of a job.' },
     with: { ...text, description: 'The owner of a dependent key.' },
   },
-  ['value', 'base64', 'type', 'ttl', 'expiresAt', 'with'],
+  ['value', 'base64', 'type', 'ttl', 'expiresAt', 'notBefore', 'with'],
 );
 
 const optionalImportFields = {

@@ -1,10 +1,11 @@
 /** Parses the rows of an import or a key restore into writes. */
 import type { KvorumError } from '../../../core/errors.js';
 import type { Limits } from '../../../core/limits.js';
+import { hasTag } from '../../../core/ring/hash.js';
 import { malformedBody } from '../row-form.js';
 import { deleteFields, parseDelete, parsePut, putFields } from '../write-fields.js';
-import { checkPut, ttlSecondsMax } from '../write.js';
-import type { Write } from '../write.js';
+import { checkExpiringKey, checkPut, ttlSecondsMax } from '../write.js';
+import type { Put, Write } from '../write.js';
 
 export interface ImportRow {
   write: Write;
@@ -20,7 +21,7 @@ type Fields = Readonly<Record<string, unknown>>;
 
 /** `version` is informational: the importing cluster assigns its own. */
 const knownFields = {
-  put: new Set([...putFields, 'expiresAt', 'version', 'deleted']),
+  put: new Set([...putFields, 'expiresAt', 'notBefore', 'version', 'deleted']),
   delete: new Set([...deleteFields, 'version', 'deleted']),
 };
 const timestamp = /^(\d{4}-\d\d-\d\d)T([01]\d|2[0-3]):\d\d:\d\d(\.\d+)?(Z|[+-]\d\d:\d\d)$/;
@@ -43,8 +44,10 @@ export function parseImportRow(fields: Fields, where: string, limits: Limits, wa
   const permanent = { expiresAtMs: Infinity, line: 0, idempotencyKey: '' };
   if (deleted) return { ...permanent, write: parseDelete(fields, where) };
   const put = parsePut(fields, where, limits);
+  if (fields.notBefore !== undefined)
+    addDelay(put, parseTimestamp(fields, 'notBefore', where), wallMs, where);
   if (expiresAt === undefined) return { ...permanent, write: put };
-  const expiresAtMs = parseTimestamp(expiresAt, where);
+  const expiresAtMs = parseTimestamp(fields, 'expiresAt', where);
   const { expiry } = put;
   if (expiry?.type === 'keep') throw malformedBody(where, 'expiresAt and "ttl":"keep" exclude each other');
   // Of a dependent key, `expiresAt` is the owner's. Of `ttl` and `expiresAt`, the earlier applies.
@@ -57,12 +60,21 @@ export function parseImportRow(fields: Fields, where: string, limits: Limits, wa
   return { ...permanent, write: put, expiresAtMs };
 }
 
-function parseTimestamp(text: unknown, where: string): number {
+function addDelay(put: Put, notBeforeMs: number, wallMs: number, where: string): void {
+  if (!hasTag(put.key)) throw malformedBody(where, 'notBefore requires the key of a job, which has a {tag}');
+  checkExpiringKey(put.key, where);
+  if (notBeforeMs - wallMs > ttlSecondsMax * 1_000)
+    throw malformedBody(where, `notBefore must be at most ${ttlSecondsMax} seconds from now`);
+  if (notBeforeMs > wallMs) put.notBeforeMs = notBeforeMs;
+}
+
+function parseTimestamp(fields: Fields, name: string, where: string): number {
+  const text = fields[name];
   const [matched = '', date = ''] = typeof text === 'string' ? (timestamp.exec(text) ?? []) : [];
   const time = Date.parse(matched);
   // Date.parse turns February 30 into a day in March.
   if (!Number.isNaN(time) && new Date(date).toISOString().startsWith(date)) return time;
-  throw malformedBody(where, 'expiresAt must be an RFC 3339 timestamp such as 2030-01-31T12:00:00Z');
+  throw malformedBody(where, `${name} must be an RFC 3339 timestamp such as 2030-01-31T12:00:00Z`);
 }
 
 /** Returns the owner that a row names; null if it has none. */

@@ -7,6 +7,7 @@ import type { RangeQuery } from '../../../core/protocol/range-query.js';
 import {
   concurrentReadsMax,
   listWithExpiry,
+  readDelays,
   readerFor,
   ReadFailure,
   readTimeLeft,
@@ -62,8 +63,10 @@ async function readPage(
     return !omitsExpiring || leftMs === undefined;
   });
   let owners: Map<string, number | null>;
+  let delays: Map<ExpiringRow, number>;
   try {
     owners = await readOwners(store, included);
+    delays = await readDelays(store, query, included);
   } catch (error) {
     if (error instanceof ReadFailure) return error.outcome;
     throw error;
@@ -74,7 +77,7 @@ async function readPage(
     const leftMs =
       row.owner === undefined ? (row.leftMs ?? Infinity) : (owners.get(keyText(row.owner)) ?? null);
     // A key does not outlive its owner, so it has been deleted too.
-    return leftMs === null ? [] : [formatRow(row, leftMs, wallMs)];
+    return leftMs === null ? [] : [formatRow(row, leftMs, delays.get(row), wallMs)];
   });
   const readAfter = (key: Uint8Array) => {
     const range = { ...query.range, start: placeAfter(key) };
@@ -109,9 +112,12 @@ async function readOwners(
 function formatRow(
   { key, value, contentType, version, owner }: ExpiringRow,
   leftMs: number,
+  delayMs: number | undefined,
   wallMs: number,
 ): object {
   const isExpiring = leftMs < Infinity;
+  // Remaining times are rounded down to milliseconds.
+  const timeAfter = (ms: number) => new Date(Math.ceil(wallMs) + ms + 1).toISOString();
   return {
     key: textOf(key),
     ...valueFields(value),
@@ -119,7 +125,8 @@ function formatRow(
     version: version === null ? undefined : formatVersion(version),
     with: owner === undefined ? undefined : textOf(owner),
     ttl: isExpiring && owner === undefined ? Math.max(1, leftMs) / 1_000 : undefined,
-    expiresAt: isExpiring ? new Date(Math.ceil(wallMs) + leftMs + 1).toISOString() : undefined,
+    expiresAt: isExpiring ? timeAfter(leftMs) : undefined,
+    notBefore: delayMs === undefined ? undefined : timeAfter(delayMs),
   };
 }
 

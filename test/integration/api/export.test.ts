@@ -95,6 +95,30 @@ describe('an export', () => {
     expect(after[2]?.ttl).toBeGreaterThan(300);
   });
 
+  it('keeps the delay of a job, but not its claim', async () => {
+    const claim = () => api.fetch('/v1/claim?prefix={q}/', { method: 'POST' });
+    const notBefore = new Date(Date.now() + 600_000).toISOString();
+    const rows = [
+      { key: '{q}/1', value: 'delayed', notBefore, ttl: 900 },
+      { key: '{q}/2', value: 'claimed' },
+    ];
+    await importKeys(
+      client(),
+      rows.map((row) => `${JSON.stringify(row)}\n`),
+      { partial: true },
+    );
+    expect(await (await claim()).json()).toMatchObject({ value: 'claimed' });
+    const file = await exportText();
+    store.rows.clear();
+    await importKeys(client(), [file]);
+    expect(await (await claim()).json()).toMatchObject({ value: 'claimed' });
+    expect((await claim()).status).toBe(204);
+    const [delayed, claimed] = await exportRows();
+    expect(Date.parse(delayed?.notBefore ?? '')).toBeGreaterThanOrEqual(Date.parse(notBefore));
+    expect(delayed).toHaveProperty('ttl');
+    expect(claimed).not.toHaveProperty('notBefore');
+  });
+
   it('bounds the chunks of the client by bytes', async () => {
     const row = { version: { epoch: 3, seq: 1 }, contentType: '', value: Buffer.alloc(600_000, 'x') };
     for (const key of ['a', 'b', 'c']) store.rows.set(key, row);

@@ -3,6 +3,7 @@ import { afterEach, describe, expect, it } from '@jest/globals';
 import { keyText } from '../../../core/protocol/entry.js';
 import { deadlineKey, formatDeadline } from '../../../core/protocol/expiry.js';
 import type { Deadline } from '../../../core/protocol/expiry.js';
+import { claimKey } from '../../../core/protocol/queue.js';
 import { breakRule, mendRules } from '../../../core/rules.js';
 import { returnedRows } from '../../../node/restore/returned-rows.js';
 import type { StoredRow } from '../../../node/storage/table/table-row.js';
@@ -35,7 +36,7 @@ class Partition {
 
 function returned(partition: Partition, prefix: string, passedMs = 0) {
   let ended = 0;
-  const wanted = { prefix: bytes(prefix), passedMs, ended: () => void (ended += 1) };
+  const wanted = { prefix: bytes(prefix), passedMs, wallMs: 0, ended: () => void (ended += 1) };
   return { rows: [...returnedRows(partition, wanted)], ended };
 }
 
@@ -50,6 +51,20 @@ describe('keys on their way back', () => {
       { key: 'users/é', value: 'Eve', type: 'text/plain' },
     ]);
     expect(returned(partition, '').rows).toHaveLength(3);
+  });
+
+  it('keep the rest of a delay, but not a claim', () => {
+    const partition = new Partition();
+    const record = { at: logTime + 30_000, ttlMs: 60_000, version: { epoch: 7, seq: 3 } };
+    for (const [key, owner] of [
+      ['{q}/claimed', '1 4 5 1000 9000'],
+      ['{q}/delayed', '0'],
+    ] as const)
+      partition.put(bytes(key), bytes('x')).put(claimKey(bytes(key)), formatDeadline({ ...record, owner }));
+    expect(returned(partition, '', 10_000).rows).toEqual([
+      { key: '{q}/claimed', value: 'x' },
+      { key: '{q}/delayed', value: 'x', notBefore: '1970-01-01T00:00:20.000Z' },
+    ]);
   });
 
   it('end when they would have, and stay away if that is over', () => {
