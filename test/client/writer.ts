@@ -90,6 +90,6 @@ if (import.meta.filename === process.argv[1]) {
   const kv = connect(urls);
   const logs = kv.collection(sharedPrefix, json<string[]>());
   const writer = new Writer(logs, kv.collection(counterPrefix), Number(count), name);
-  await Promise.all(Array.from({ length: writesAtOnce }, () => writer.run()));
-  process.stdout.write(JSON.stringify(writer.report));
+  const runs = Array.from({ length: writesAtOnce }, () => writer.run());
+  void Promise.all(runs).then(() => process.stdout.write(JSON.stringify(writer.report)));
 }
