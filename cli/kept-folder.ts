@@ -72,7 +72,10 @@ export class KeptFolder {
   }
 
   private async write(name: string, value: Uint8Array): Promise<void> {
-    if ((await this.kindOf(name)) === 'directory') return this.shadow(name, value);
+    if ((await this.kindOf(name)) === 'directory') {
+      this.shadow(name, value);
+      return;
+    }
     for (const parent of parentsOf(name)) {
       if ((await this.kindOf(parent)) !== 'file') continue;
       const isCurrent = this.listed?.has(parent) ?? true;

@@ -2,8 +2,7 @@
  * How long a command tries that has a long way to go. Whether there is a store shows within `--timeout`, and
  * whether it lets the command in; later it may be out of reach for longer, since much is done by then.
  */
-import { UnsupportedError } from '../client/index.js';
-import { ask, storeOf as partsOf } from '../client/json-call.js';
+import { whoami } from '../client/index.js';
 import { storeOf } from './store-options.js';
 import type { StoreOptions } from './store-options.js';
 
@@ -11,12 +10,6 @@ const patienceMs = 50_000;
 
 /** Resolves to the limit of each request. Throws a `KvorumError` where no store answers. */
 export async function longPatience(options: StoreOptions): Promise<number> {
-  const question = { method: 'GET', target: '/v1/whoami', field: 'subject' } as const;
-  try {
-    await ask(partsOf(storeOf(options)), question);
-  } catch (error) {
-    // A store of an earlier release.
-    if (!(error instanceof UnsupportedError)) throw error;
-  }
+  await whoami(storeOf(options));
   return Math.max(patienceMs, options.timeout);
 }

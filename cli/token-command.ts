@@ -1,15 +1,10 @@
 /** `token new` and `whoami`: what lets a program in, and what it may do then. */
+import { whoami } from '../client/index.js';
 import { hashOfToken, newToken } from '../platform/access/static-token.js';
 import type { Ending } from './exit-codes.js';
 import { writeData, writeJson } from './output.js';
-import { endpointsOf, fetchOf } from './store-options.js';
+import { storeOf } from './store-options.js';
 import type { StoreOptions } from './store-options.js';
-import { readView } from './view.js';
-
-interface Identity {
-  subject: string;
-  rules: { keys: string[]; verbs: string[] }[];
-}
 
 /** The second line is what the file for --access needs. No store is asked. */
 export async function makeToken({ output }: StoreOptions): Promise<Ending> {
@@ -21,14 +16,13 @@ export async function makeToken({ output }: StoreOptions): Promise<Ending> {
 }
 
 export async function whoAmI(options: StoreOptions): Promise<Ending> {
-  const { timeout, output } = options;
-  const { view } = await readView<Identity>(endpointsOf(options), '/v1/whoami', timeout, fetchOf(options));
-  if (output === 'json') await writeJson(view);
+  const identity = await whoami(storeOf(options));
+  if (options.output === 'json') await writeJson(identity);
   else {
-    const rules = view.rules.map(
+    const rules = identity.rules.map(
       ({ keys, verbs }) => `  ${verbs.join(', ')}: ${keys.join(' ') || 'the store'}\n`,
     );
-    await writeData(`${view.subject}\n${rules.join('')}`);
+    await writeData(`${identity.subject}\n${rules.join('')}`);
   }
   return 'done';
 }

@@ -16,7 +16,9 @@ afterAll(() => {
 
 function filesIn(directory: string): Record<string, string> {
   const names = readdirSync(directory, { recursive: true, encoding: 'utf8' });
-  const files = names.filter((name) => name[0] !== '.' && statSync(path.join(directory, name)).isFile());
+  const files = names.filter(
+    (name) => !name.startsWith('.') && statSync(path.join(directory, name)).isFile(),
+  );
   return Object.fromEntries(files.map((name) => [name, readFileSync(path.join(directory, name), 'utf8')]));
 }
 
