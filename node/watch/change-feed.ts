@@ -175,7 +175,8 @@ export class ChangeFeed {
       const fed = this.fed.get(partition);
       const isCurrent = fed?.question === number;
       // A superseded request may predate the feed, so its result does not show where the log ends now.
-      if (isCurrent || (after !== null && fed?.position !== null)) askedFrom.set(partition, after);
+      const isUsable = isCurrent || (after !== null && fed?.position !== null);
+      if (isUsable || !holds('feed-without-gaps')) askedFrom.set(partition, after);
       if (!isCurrent) continue;
       fed.question = 0;
       if (parts === null) fed.retryAt = now + retryMs;
