@@ -5,7 +5,7 @@ import { existsSync } from 'node:fs';
 import path from 'node:path';
 import { createInterface } from 'node:readline';
 import { UnavailableError } from '../client/index.js';
-import type { Collection, Undone } from '../client/index.js';
+import type { Collection, ExpiryOptions, Undone } from '../client/index.js';
 import { runningClusterId } from './backup-command.js';
 import { UsageError } from './exit-codes.js';
 import type { StoreOptions } from './store-options.js';
@@ -70,6 +70,7 @@ export async function putBack(
   storeFor: (contentType: string) => Collection<Uint8Array>,
   key: string,
   found: ArchivedVersion,
+  expiry: ExpiryOptions = {},
 ): Promise<Undone> {
   const store = storeFor(found.type);
   const current = await store.get(key);
@@ -78,9 +79,9 @@ export async function putBack(
     const receipt = current === undefined ? undefined : await store.delete(key, condition);
     return { key, version: receipt?.version ?? found.version, restored: undefined };
   }
-  const condition =
-    current === undefined ? { ifAbsent: true } : { ifMatch: current.version, ttl: 'keep' as const };
+  const condition = current === undefined ? { ifAbsent: true } : { ifMatch: current.version };
+  const isKept = current !== undefined && expiry.ttl === undefined && expiry.with === undefined;
   const value = new Uint8Array(Buffer.from(found.valueBase64 ?? '', 'base64'));
-  const { version } = await store.put(key, value, condition);
+  const { version } = await store.put(key, value, { ...condition, ...(isKept ? { ttl: 'keep' } : expiry) });
   return { key, version, restored: found.version };
 }

@@ -17,6 +17,9 @@ export interface HistoryCommandOptions extends ArchiveOptions {
 
 export interface UndoCommandOptions extends HistoryCommandOptions {
   to?: string;
+  /** In milliseconds. */
+  ttl?: number;
+  with?: string;
 }
 
 /** Written as they come: it may be a long way back. */
@@ -55,8 +58,9 @@ export async function undo(key: string, options: UndoCommandOptions): Promise<En
 
 async function takeBackFrom(key: string, options: UndoCommandOptions): Promise<Undone> {
   const { to, archive } = options;
+  const expiry = { ttl: options.ttl === undefined ? undefined : options.ttl / 1_000, with: options.with };
   try {
-    return await takeBack(storeOf(options), key, { to });
+    return await takeBack(storeOf(options), key, { to, ...expiry });
   } catch (error) {
     const isGone = error instanceof KvorumError && error.code === 'history-gone';
     if (!isGone || archive === undefined) throw error;
@@ -69,6 +73,6 @@ async function takeBackFrom(key: string, options: UndoCommandOptions): Promise<U
     for await (const version of archivedVersions(archive, key, options, to)) found.push(version);
     const [wanted] = found;
     if (wanted === undefined) throw error;
-    return putBack((type) => storeOf(options, type), key, wanted);
+    return putBack((type) => storeOf(options, type), key, wanted, expiry);
   }
 }

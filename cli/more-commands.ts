@@ -150,6 +150,8 @@ export function addHistoryCommands(program: Command, run: Run): void {
     .description('take the newest change of a key back, a deletion too')
     .argument('<KEY>', 'the key')
     .option('--to <VERSION>', 'back to this version, as `history` tells it')
+    .option('--ttl <TIME>', 'time to live of the restored value (default: keep the current one)', timeOf)
+    .addOption(new Option('--with <KEY>', 'owner of the restored value').conflicts('ttl'))
     .option('--archive <TARGET>', archiveText)
     .option('--store <ID>', storeText)
     .action((key: string, _options, command: Command) =>

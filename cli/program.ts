@@ -91,7 +91,7 @@ function addKeyCommands(program: Command, run: Run): void {
     .argument('[VALUE]', 'the value itself, - for stdin, or @FILE; without it what is piped in')
     .addOption(new Option('--if-absent', 'only if the key does not exist').conflicts('ifMatch'))
     .option('--if-match <VERSION>', ifMatchText)
-    .option('--ttl <TIME>', 'the key ends by itself after this, such as 30m; keep: when it would have', ttlOf)
+    .option('--ttl <TIME>', 'time to live, such as 30m; "keep" preserves the current expiry time', ttlOf)
     .addOption(
       new Option('--with <KEY>', 'the key ends with this one, which has the same {tag}').conflicts('ttl'),
     )

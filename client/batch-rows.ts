@@ -1,4 +1,5 @@
 /** Operations as `/v1/batch` takes them, in as many requests as they need. */
+import type { WriteOptions } from './collection.js';
 import { KvorumError, UnknownOutcomeError } from './errors.js';
 import { askToWrite } from './json-call.js';
 import type { Row } from './json-call.js';
@@ -6,11 +7,8 @@ import type { StoreCollection } from './store-collection.js';
 import type { CallOptions } from './transport.js';
 
 /** With the whole key. */
-export interface OperationRow extends Omit<Row, 'version'> {
+export interface OperationRow extends Omit<Row, 'version'>, WriteOptions {
   op: string;
-  ifAbsent?: boolean;
-  ifMatch?: string;
-  ttl?: number;
 }
 
 export interface ResultRow extends Omit<Row, 'key'> {

@@ -1,17 +1,17 @@
 /** `batch`: many operations in few requests. */
 import { performRows } from './batch-rows.js';
 import type { OperationRow } from './batch-rows.js';
-import type { Collection } from './collection.js';
-import { InvalidRequestError, InvalidValueError } from './errors.js';
-import { rowOf, storeOf, valueIn } from './json-call.js';
+import type { Collection, WriteOptions } from './collection.js';
+import { InvalidValueError } from './errors.js';
+import { optionFieldsOf, rowOf, storeOf, valueIn } from './json-call.js';
 import type { StoreCollection } from './store-collection.js';
 import type { CallOptions } from './transport.js';
 
 export type BatchOperation<Value> =
   | { op: 'get'; key: string }
-  | { op: 'put'; key: string; value: Value; ifAbsent?: boolean; ifMatch?: string }
+  | ({ op: 'put'; key: string; value: Value } & WriteOptions)
   | { op: 'delete'; key: string; ifMatch?: string }
-  /** From now on the key has so many seconds. */
+  /** Extends an existing TTL or claim to `ttl` seconds. Any other key results in a conflict. */
   | { op: 'renew'; key: string; ttl: number; ifMatch?: string };
 
 export type BatchResult<Value> =
@@ -79,12 +79,12 @@ async function rowFor<Value>(
 ): Promise<OperationRow> {
   // Refuses what is no key.
   store.targetOf(operation.key);
-  if ('ifMatch' in operation && typeof operation.ifMatch !== 'string') {
-    throw new InvalidRequestError('ifMatch is no version', { code: 'malformed-header', applied: 'nothing' });
-  }
   const key = store.prefix + operation.key;
+  if (operation.op === 'get') return { ...operation, key };
+  const options = optionFieldsOf(store, operation);
   if (operation.op === 'renew') return { ifMatch: '*', ...operation, key };
   if (operation.op !== 'put') return { ...operation, key };
-  const { value, ...rest } = operation;
-  return { ...rest, key, ...(await rowOf(store, value)) };
+  // Unknown fields are sent, so that the server reports them.
+  const { value, ifAbsent: _ifAbsent, ...rest } = operation;
+  return { ...rest, key, ...options, ...(await rowOf(store, value)) };
 }

@@ -23,19 +23,32 @@ export interface GetOptions extends CallOptions {
   version?: string | undefined;
 }
 
-export interface PutOptions extends CallOptions {
-  /** Only if the key does not exist. */
+/** The conditions and expiry options of a put, also within a batch or a transaction. */
+export interface WriteOptions {
+  /** Writes only if the key does not exist. */
   ifAbsent?: boolean | undefined;
-  /** Only if the key still has this version. */
+  /** Writes only if the key has this version. */
   ifMatch?: string;
   /**
-   * Seconds after which the key ends by itself, unless `renew` gives it more; without it the key stays.
-   * `keep`: it ends when it would have.
+   * The TTL in seconds; fractions are allowed. `keep` preserves the current expiry time or owner, and fails
+   * with a `ConflictError` if the key does not exist. Without `ttl` and `with`, the key becomes permanent.
    */
   ttl?: number | 'keep' | undefined;
-  /** Another key with the same `{tag}`: this one ends with it. */
+  /** The owner: another key with the same `{tag}`. This key is deleted when the owner expires or is deleted. */
   with?: string | undefined;
 }
+
+export interface PutOptions extends CallOptions, WriteOptions {}
+
+/** Replaces the expiry of a key whose expiry is otherwise preserved. */
+export interface ExpiryOptions {
+  /** A new TTL in seconds. */
+  ttl?: number | undefined;
+  /** A new owner; see {@link WriteOptions.with}. */
+  with?: string | undefined;
+}
+
+export interface UpdateOptions extends CallOptions, ExpiryOptions {}
 
 export type DeleteOptions = Omit<PutOptions, 'ifAbsent' | 'ttl' | 'with'>;
 
@@ -60,16 +73,19 @@ export interface Collection<Value> {
   delete(key: string, options?: DeleteOptions): Promise<Receipt | undefined>;
 
   /**
-   * Reads a value, and writes what `change` makes of it if nobody else wrote meanwhile; else once more, so
-   * `change` may run several times. Nothing is written where it returns undefined.
-   * Resolves to what the key has then.
+   * Reads a value and writes the result of `change`, unless another client wrote the key in between. In that
+   * case it retries, so `change` can run several times. Nothing is written if `change` returns undefined.
    *
+   * An existing key keeps its TTL or owner, and a new key is permanent, unless `options` specifies an expiry.
+   *
+   * @returns The entry after the update, or undefined if the key is absent.
+   * @example
    *     await users.update('42', (user) => user && { ...user, visits: user.visits + 1 });
    */
   update(
     key: string,
     change: (value: Value | undefined) => Value | undefined | Promise<Value | undefined>,
-    options?: CallOptions,
+    options?: UpdateOptions,
   ): Promise<Entry<Value> | undefined>;
 
   /**

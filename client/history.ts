@@ -1,11 +1,11 @@
 /** `history` and `undo`: what a key had before, as long as the store remembers it. */
 import { bytesOfBase64 } from './base64.js';
-import type { Collection, Receipt } from './collection.js';
-import { InvalidRequestError } from './errors.js';
+import type { Collection, ExpiryOptions, Receipt } from './collection.js';
+import { ConflictError, InvalidRequestError } from './errors.js';
 import { ask, storeOf, targetOf } from './json-call.js';
 import type { Row } from './json-call.js';
 import type { StoreCollection } from './store-collection.js';
-import type { Call, CallOptions } from './transport.js';
+import type { CallOptions } from './transport.js';
 
 export interface PastVersion {
   version: string;
@@ -17,9 +17,11 @@ export interface PastVersion {
   bytes: number;
 }
 
-export interface UndoOptions extends CallOptions {
+export interface UndoOptions extends CallOptions, ExpiryOptions {
   /** Back to this version: the one before the newest unless said otherwise. */
   to?: string | undefined;
+  /** Undoes the change only if this is still the latest version. */
+  ifMatch?: string | undefined;
 }
 
 export interface Undone extends Receipt {
@@ -27,10 +29,14 @@ export interface Undone extends Receipt {
   restored: string | undefined;
 }
 
+const details = { values: 'true', expires: 'true' };
+
 interface PastRow extends Row {
   version: string;
   deleted?: true;
   created?: true;
+  /** The version had a TTL or an owner. */
+  expiring?: true;
   bytes?: number;
 }
 
@@ -51,19 +57,30 @@ export async function* history(
 }
 
 /**
- * Takes the newest change of a key back, a deletion too, unless somebody changes it again meanwhile. Undone
- * once more, the key is as it was before the first `undo`.
+ * Reverts the latest change of a key, which can be a deletion. A second call reverts the first.
  *
- *     await undo(kv, 'greeting');
+ * The key keeps its current TTL or owner unless `options` specifies an expiry. If the restored version had an
+ * expiry and the key no longer has one, `ttl` or `with` is required: an expired session or lock must not
+ * return as a permanent key.
+ *
+ * @throws `ConflictError` if another client changes the key concurrently.
+ * @throws `InvalidRequestError` with the code `history-gone` or `expiry-required`.
+ * @example
+ * await undo(kv, 'greeting');
+ * await undo(kv, 'session/9', { ttl: 1800 });
  */
 export async function undo(
   collection: Collection<unknown>,
   key: string,
-  { to, ...limits }: UndoOptions = {},
+  { to, ifMatch, ttl, with: owner, ...limits }: UndoOptions = {},
 ): Promise<Undone> {
   const store = storeOf(collection);
-  const [newest, before] = await firstOf(store, key, { limit: '2', values: 'true' }, limits);
+  const [newest, before] = await firstOf(store, key, { limit: '2', ...details }, limits);
   if (newest === undefined) throw gone(key);
+  if (ifMatch !== undefined && ifMatch !== newest.version) {
+    const facts = { code: 'precondition-failed', applied: 'nothing', version: newest.version } as const;
+    throw new ConflictError(`The latest version of ${JSON.stringify(key)} is ${newest.version}`, facts);
+  }
   const wanted = to === undefined ? before : await versionOf(store, key, to, limits);
   const isAbsent = to === undefined && newest.created === true;
   if (wanted === undefined && !isAbsent) throw gone(key);
@@ -71,31 +88,28 @@ export async function undo(
     const receipt = await store.delete(key, { ...limits, ifMatch: newest.version });
     return { key, version: receipt?.version ?? newest.version, restored: undefined };
   }
-  const version = await putBack(store, key, newest, wanted, limits);
+  const version = await putBack(store, key, newest, wanted, { ...limits, ttl, with: owner });
   return { key, version, restored: wanted.version };
 }
 
-/** The key goes on ending when it did. */
+/** Writes an earlier value, provided that `newest` is still the state of the key. */
 async function putBack(
   store: StoreCollection<unknown>,
   key: string,
   newest: PastRow,
-  { value, base64 = '', type }: PastRow,
-  limits: CallOptions,
+  { value, base64 = '', type, expiring }: PastRow,
+  options: CallOptions & ExpiryOptions,
 ): Promise<string> {
-  const headers: Record<string, string> =
-    newest.deleted === true ? { 'If-None-Match': '*' } : { 'If-Match': `"${newest.version}"` };
-  if (type !== undefined) headers['Content-Type'] = type;
-  const body = value === undefined ? bytesOfBase64(base64) : new TextEncoder().encode(value);
-  const target = `${store.targetOf(key)}&ttl=keep`;
-  const call: Call = {
-    ...limits,
-    method: 'PUT',
-    target,
-    headers,
-    body,
-    namesVersion: newest.deleted !== true,
-  };
+  const hasExpiry = options.ttl !== undefined || options.with !== undefined;
+  if (!hasExpiry && expiring === true && newest.expiring !== true) {
+    const message = `The earlier value of ${JSON.stringify(key)} had a TTL or an owner: specify ttl or with to restore it`;
+    throw new InvalidRequestError(message, { code: 'expiry-required', applied: 'nothing' });
+  }
+  const condition = newest.deleted === true ? { ifAbsent: true } : { ifMatch: newest.version };
+  const kept = hasExpiry || newest.deleted === true ? {} : ({ ttl: 'keep' } as const);
+  const call = store.writeCall('PUT', key, { ...options, ...condition, ...kept });
+  if (type !== undefined) call.headers = { ...call.headers, 'Content-Type': type };
+  call.body = value === undefined ? bytesOfBase64(base64) : new TextEncoder().encode(value);
   return (await store.send(call)).version ?? '';
 }
 
@@ -106,7 +120,7 @@ async function versionOf(
   limits: CallOptions,
 ): Promise<PastRow | undefined> {
   const after = version.slice(version.indexOf('-') + 1);
-  const [row] = await firstOf(store, key, { limit: '1', values: 'true', after }, limits);
+  const [row] = await firstOf(store, key, { limit: '1', ...details, after }, limits);
   return row?.version === version ? row : undefined;
 }
 

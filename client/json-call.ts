@@ -1,6 +1,6 @@
 /** Requests for many keys, whose answers are JSON, and the one form that values have there. */
 import { base64Of, bytesOfBase64 } from './base64.js';
-import type { Collection } from './collection.js';
+import type { Collection, WriteOptions } from './collection.js';
 import { InvalidRequestError } from './errors.js';
 import type { Reply } from './reply.js';
 import type { StoreCollection } from './store-collection.js';
@@ -121,4 +121,19 @@ export function valueIn<Value>(store: StoreCollection<Value>, row: Partial<Row>)
 /** Returns the stored bytes of a row. */
 export function bytesIn({ value, base64 = '' }: Partial<Row>): Uint8Array {
   return value === undefined ? bytesOfBase64(base64) : new TextEncoder().encode(value);
+}
+
+/** Returns the JSON fields for the conditions and expiry options of a write in a batch or transaction. */
+export function optionFieldsOf(store: StoreCollection<unknown>, options: WriteOptions): WriteOptions {
+  const { ifAbsent, ifMatch, ttl, with: owner } = options;
+  // `ifMatch: found?.version` for an absent key must not become an unconditional write.
+  if ('ifMatch' in options && typeof ifMatch !== 'string') {
+    throw new InvalidRequestError('ifMatch is no version', { ...notSent, code: 'malformed-header' });
+  }
+  return {
+    ...(ifAbsent === true ? { ifAbsent } : {}),
+    ...(ifMatch === undefined ? {} : { ifMatch }),
+    ...(ttl === undefined ? {} : { ttl }),
+    ...(owner === undefined ? {} : { with: store.prefix + owner }),
+  };
 }

@@ -45,7 +45,7 @@ export function keyProblem(key: string): MemoryAnswer | undefined {
 /** The sum, or why there is none. */
 export function numberIn(row: MemoryRow | undefined, { by, min, max }: Addition): number | MemoryAnswer {
   const text = row === undefined ? '0' : new TextDecoder().decode(row.value);
-  const number = /^-?\d{1,16}$/.test(text) ? Number(text) + by : NaN;
+  const number = /^-?\d{1,16}(?:\r?\n)?$/.test(text) ? Number(text) + by : NaN;
   if (!Number.isSafeInteger(number)) {
     return problem(409, 'not-a-number', 'The value is no whole number.');
   }

@@ -23,6 +23,7 @@ export function listVersions(table: MemoryTable, parameters: URLSearchParams): M
     return {
       ...shown(row),
       bytes: row.value.length,
+      ...(row.endsAt < Infinity || row.owner !== undefined ? { expiring: true } : {}),
       ...(before?.row === undefined ? { created: true } : {}),
     };
   });

@@ -7,6 +7,8 @@ import { exportRows, importRows } from './memory-export.js';
 import { listVersions } from './memory-history.js';
 import { claimJob, jobKey } from './memory-queue.js';
 import type { MemoryChange, MemoryRow, MemoryTable } from './memory-table.js';
+import { canOwn, expiryAfter, expiryProblem, extend, unmetCondition } from './memory-write.js';
+import type { MemoryWrite } from './memory-write.js';
 
 type Answering = (
   table: MemoryTable,
@@ -14,15 +16,10 @@ type Answering = (
   init: FetchInit,
 ) => MemoryAnswer | Promise<MemoryAnswer>;
 
-interface Operation extends Partial<Addition> {
-  op: string;
-  key: string;
+interface Operation extends Partial<Addition>, MemoryWrite {
   value?: string;
   base64?: string;
   type?: string;
-  ifAbsent?: boolean;
-  ifMatch?: string;
-  ttl?: number;
 }
 
 interface Condition {
@@ -56,28 +53,36 @@ function performBatch(
   { body = '' }: FetchInit,
 ): MemoryAnswer {
   const operations = JSON.parse(String(body)) as Operation[];
-  const fault = operations.map(({ key }) => keyProblem(key)).find((found) => found !== undefined);
+  const fault = problemIn(operations);
   if (fault !== undefined) return fault;
   return answerOf({ results: operations.map((operation) => resultOf(table, operation)) });
 }
 
+function problemIn(operations: readonly Operation[]): MemoryAnswer | undefined {
+  return operations
+    .map((operation) => keyProblem(operation.key) ?? expiryProblem(operation, 'malformed-body'))
+    .find((found) => found !== undefined);
+}
+
+/** Returns whether a write meets its conditions. Its owner can be written by the same `transaction`. */
+function isWritable(table: MemoryTable, write: Operation, transaction: readonly Operation[] = []): boolean {
+  if (unmetCondition(write, table.get(write.key)) !== undefined) return false;
+  if (write.with === undefined) return true;
+  const stored = table.get(write.with);
+  const written = transaction.find(({ key }) => key === write.with);
+  return written === undefined ? canOwn(stored) : written.op !== 'delete' && canOwn(expiryAfter(written, stored));
+}
+
 function resultOf(table: MemoryTable, operation: Operation): object {
-  const { op, key, ifAbsent, ifMatch, ttl = 0 } = operation;
+  const { op, key, ttl } = operation;
   const row = table.get(key);
-  if (op === 'renew') {
-    if (row === undefined || (ifMatch !== '*' && ifMatch !== row.version)) {
-      return { status: 412, version: row?.version };
-    }
-    row.endsAt = performance.now() + 1_000 * ttl;
-    return { status: 200, version: row.version };
-  }
   if (op === 'get') return row === undefined ? { status: 404 } : { status: 200, ...shown(row) };
-  const isMet = ifMatch === undefined || ifMatch === row?.version;
-  if (!isMet || (ifAbsent === true && row !== undefined)) return { status: 412, version: row?.version };
+  if (!isWritable(table, operation)) return { status: 412, version: row?.version };
+  if (op === 'renew' && row !== undefined) return { status: 200, version: row.version, ...extend(row, Number(ttl)) };
   if (op === 'delete' && row === undefined) return { status: 404 };
   const version = table.nextVersion();
   if (op === 'delete') table.delete(key, version);
-  else table.put(key, rowOf(operation, version));
+  else table.put(key, rowOf(operation, version, row));
   return { status: row === undefined ? 201 : 200, version };
 }
 
@@ -117,14 +122,15 @@ function listKeys(table: MemoryTable, parameters: URLSearchParams, { method }: F
 function transact(table: MemoryTable, _parameters: URLSearchParams, { body = '' }: FetchInit): MemoryAnswer {
   const { if: conditions = [], do: operations = [], read = [] } = JSON.parse(String(body)) as Transaction;
   const keys = [...conditions, ...operations].map(({ key }) => key).concat(read);
-  const fault = keys.map(keyProblem).find((found) => found !== undefined);
+  const fault = keys.map(keyProblem).find((found) => found !== undefined) ?? problemIn(operations);
   if (fault !== undefined) return fault;
   const tags = new Set(keys.map((key) => /\{([^}]+)\}/.exec(key)?.[1]));
   if (new Set(keys).size > 1 && (tags.size > 1 || tags.has(undefined))) {
     return problem(409, 'different-tags', 'All keys need the same {tag}.');
   }
-  if (!conditions.every(({ key, version }) => table.get(key)?.version === version)) {
-    return problem(412, 'precondition-failed', 'A key is not as `if` says.');
+  const isMet = conditions.every(({ key, version }) => table.get(key)?.version === version);
+  if (!isMet || !operations.every((operation) => isWritable(table, operation, operations))) {
+    return problem(412, 'precondition-failed', 'A condition is not met.');
   }
   const rows = read.map((key) => {
     const row = table.get(key);
@@ -143,9 +149,9 @@ function transact(table: MemoryTable, _parameters: URLSearchParams, { body = '' 
   for (const operation of operations) {
     const { op, key } = operation;
     if (op === 'delete') table.delete(key, version);
-    else if (op === 'put') table.put(key, rowOf(operation, version));
+    else if (op === 'put') table.put(key, rowOf(operation, version, table.get(key)));
     else if (op === 'append') table.put(jobKey(table, key, version), rowOf(operation, version));
-    else table.put(key, rowOf({ ...operation, value: String(sums.next().value) }, version));
+    else table.put(key, rowOf({ ...operation, value: String(sums.next().value) }, version, table.get(key)));
   }
   return answerOf({ version, numbers, rows });
 }
@@ -175,6 +181,8 @@ function told({ row, ...change }: MemoryChange): object {
   return row === undefined ? { ...change, deleted: true } : { ...change, ...shown(row) };
 }
 
-function rowOf({ value, base64 = '', type = '' }: Operation, version: string): MemoryRow {
-  return { value: bytesOf(value ?? bytesOfBase64(base64)), contentType: type, version, endsAt: Infinity };
+function rowOf(operation: Operation, version: string, before?: MemoryRow): MemoryRow {
+  const { op, value, base64 = '', type = '' } = operation;
+  const contentType = op === 'increment' ? (before?.contentType ?? '') : type;
+  return { value: bytesOf(value ?? bytesOfBase64(base64)), contentType, version, ...expiryAfter(operation, before) };
 }

@@ -6,6 +6,8 @@ import { answerOf, bytesOf, keyProblem, numberIn, problem, valueAnswer } from '.
 import type { MemoryAnswer } from './memory-answer.js';
 import { appendJob, releaseJob } from './memory-queue.js';
 import { MemoryTable } from './memory-table.js';
+import { canOwn, expiryAfter, expiryProblem, extend, unmetCondition } from './memory-write.js';
+import type { MemoryWrite } from './memory-write.js';
 
 const valueBytesMax = 2 ** 20;
 const answersMax = 10_000;
@@ -63,13 +65,15 @@ export class MemoryStore {
   private write(key: string, parameters: URLSearchParams, init: FetchInit): MemoryAnswer {
     const { method, headers, body = '' } = init;
     const row = this.table.get(key);
-    const { 'If-Match': match, 'If-None-Match': noneMatch } = headers;
-    const isMet = match === undefined || (row !== undefined && ['*', `"${row.version}"`].includes(match));
-    if (!isMet || (noneMatch !== undefined && row !== undefined)) {
+    const write = writeOf(key, parameters, init);
+    const fault = expiryProblem(write, 'malformed-query');
+    if (fault !== undefined) return fault;
+    const unmet = unmetCondition(write, row);
+    if (unmet !== undefined) {
       const tag: Record<string, string> = row === undefined ? {} : { etag: `"${row.version}"` };
-      return problem(412, 'precondition-failed', 'The key does not meet the condition.', tag);
+      return problem(412, 'precondition-failed', unmet, tag);
     }
-    if (method === 'POST') return this.change(key, parameters, init);
+    if (method === 'POST') return this.change(write, parameters, init);
     if (method === 'DELETE' && row === undefined) {
       return problem(404, 'key-not-found', 'There was nothing to delete.');
     }
@@ -82,30 +86,21 @@ export class MemoryStore {
       this.table.delete(key, version);
       return { status: 204, headers: { 'kvorum-version': version } };
     }
-    const ttl = parameters.get('ttl');
-    const owner = parameters.get('with') ?? (ttl === 'keep' ? row?.owner : undefined);
-    if (owner !== undefined && /\{[^}]+\}/.exec(owner)?.[0] !== /\{[^}]+\}/.exec(key)?.[0]) {
-      return problem(409, 'different-tags', 'Both keys need the same {tag}.');
-    }
-    if (owner !== undefined && this.table.get(owner) === undefined) {
+    if (write.with !== undefined && !canOwn(this.table.get(write.with))) {
       return problem(412, 'precondition-failed', 'The key that `with` names does not exist.');
     }
-    const endsAt = ttl === 'keep' ? (row?.endsAt ?? Infinity) : endOf(ttl);
-    this.table.put(key, { value, contentType: headers['Content-Type'] ?? '', version, endsAt, owner });
+    this.table.put(key, { value, contentType: headers['Content-Type'] ?? '', version, ...expiryAfter(write, row) });
     return { status: row === undefined ? 201 : 200, headers: { etag: `"${version}"` } };
   }
 
-  /** Gives it more time, or adds to it. */
-  private change(key: string, parameters: URLSearchParams, init: FetchInit): MemoryAnswer {
+  /** Performs a POST: an append, a release, a renewal or an increment. */
+  private change(write: MemoryWrite, parameters: URLSearchParams, init: FetchInit): MemoryAnswer {
+    const { key } = write;
     const row = this.table.get(key);
-    const seconds = parameters.get('renew');
     if (parameters.has('append')) return appendJob(this.table, key, init);
     if (parameters.has('release')) return releaseJob(this.table, key, Number(parameters.get('release')));
-    if (seconds !== null) {
-      if (row === undefined) return problem(404, 'key-not-found', 'There is no value under this key.');
-      if (row.heldUntil === undefined) row.endsAt = endOf(seconds);
-      else row.heldUntil = endOf(seconds);
-      return answerOf({ key, version: row.version, expiresIn: Number(seconds) }, row.version);
+    if (write.op === 'renew' && row !== undefined) {
+      return answerOf({ key, version: row.version, ...extend(row, Number(write.ttl)) }, row.version);
     }
     const [by = 0, min = null, max = null] = ['increment', 'min', 'max'].map((name) => {
       const text = parameters.get(name);
@@ -118,8 +113,7 @@ export class MemoryStore {
     if (typeof number !== 'number') return number;
     const version = this.table.nextVersion();
     const contentType = row?.contentType ?? '';
-    const endsAt = row?.endsAt ?? endOf(parameters.get('ttl'));
-    this.table.put(key, { value: bytesOf(String(number)), contentType, version, endsAt });
+    this.table.put(key, { value: bytesOf(String(number)), contentType, version, ...expiryAfter(write, row) });
     return answerOf({ key, value: number, version }, version);
   }
 
@@ -130,6 +124,15 @@ export class MemoryStore {
   }
 }
 
-function endOf(seconds: string | null): number {
-  return seconds === null ? Infinity : performance.now() + 1_000 * Number(seconds);
+/** Returns a single-key request in the form of a batch operation. */
+function writeOf(key: string, parameters: URLSearchParams, { method, headers }: FetchInit): MemoryWrite {
+  const ttl = parameters.get('renew') ?? parameters.get('ttl') ?? undefined;
+  return {
+    op: ['renew', 'increment'].find((name) => parameters.has(name)) ?? method.toLowerCase(),
+    key,
+    ifMatch: headers['If-Match']?.replaceAll('"', ''),
+    ifAbsent: headers['If-None-Match'] !== undefined,
+    ttl: ttl === undefined || ttl === 'keep' ? ttl : Number(ttl),
+    with: parameters.get('with') ?? undefined,
+  };
 }

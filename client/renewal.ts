@@ -9,9 +9,13 @@ export interface RenewOptions extends CallOptions {
 }
 
 /**
- * From now on the key has so many seconds. Throws a `ConflictError` if it has ended.
+ * Extends the TTL of a key or the claim of a job, without changing its value or version. A longer remaining
+ * time is never shortened.
  *
- *     await renew(kv, 'session/9', 1800);
+ * @param seconds - The minimum remaining time after the renewal.
+ * @throws `ConflictError` if the key is absent, has neither a TTL nor a claim, or does not match `ifMatch`.
+ * @example
+ * await renew(kv, 'session/9', 1800);
  */
 export async function renew(
   collection: Collection<unknown>,

@@ -1,12 +1,13 @@
 /** A collection whose values are in a store. */
+import { bytes } from './codecs.js';
 import type { Codec } from './codecs.js';
-import type { Collection, DeleteOptions, Entry, GetOptions, PutOptions, Receipt } from './collection.js';
+import type { Collection, DeleteOptions, Entry, GetOptions, PutOptions, Receipt, UpdateOptions } from './collection.js';
 import { ConflictError, InvalidRequestError, InvalidValueError, KvorumError } from './errors.js';
 import type { Reply } from './reply.js';
 import { isNewer, SessionMemory } from './session-memory.js';
 import { pause } from './time-limit.js';
 import { timeLeft } from './transport.js';
-import type { Call, CallOptions, Transport } from './transport.js';
+import type { Call, Transport } from './transport.js';
 
 const conflictPauseMs = 20;
 
@@ -50,7 +51,7 @@ export class StoreCollection<Value> implements Collection<Value> {
   async update(
     key: string,
     change: (value: Value | undefined) => Value | undefined | Promise<Value | undefined>,
-    { signal, timeoutMs = this.transport.options.timeoutMs }: CallOptions = {},
+    { signal, timeoutMs = this.transport.options.timeoutMs, ttl, with: owner }: UpdateOptions = {},
   ): Promise<Entry<Value> | undefined> {
     const remainingMs = timeLeft(timeoutMs, false);
     for (;;) {
@@ -59,12 +60,17 @@ export class StoreCollection<Value> implements Collection<Value> {
       const value = await change(found?.value);
       if (value === undefined) return found;
       const condition = found === undefined ? { ifAbsent: true } : { ifMatch: found.version };
+      const isKept = found !== undefined && ttl === undefined && owner === undefined;
+      const expiry = isKept ? ({ ttl: 'keep' } as const) : { ttl, with: owner };
       try {
-        const { version } = await this.put(key, value, { ...limits(), ...condition });
+        const { version } = await this.put(key, value, { ...limits(), ...condition, ...expiry });
         return { key, value, version };
       } catch (error) {
         const pauseMs = Math.random() * conflictPauseMs;
         if (!(error instanceof ConflictError) || pauseMs >= remainingMs()) throw error;
+        // A retry does not help if the owner is missing.
+        const isOwnerMissing = owner !== undefined && (await this.collection('', bytes).get(owner, limits())) === undefined;
+        if (isOwnerMissing) throw error;
         await pause(pauseMs, signal);
       }
     }
@@ -111,7 +117,8 @@ export class StoreCollection<Value> implements Collection<Value> {
     );
   }
 
-  private writeCall(method: 'PUT' | 'DELETE', key: string, options: PutOptions): Call {
+  /** Returns the request for a put or delete, without its body. */
+  writeCall(method: 'PUT' | 'DELETE', key: string, options: PutOptions): Call {
     const { ifAbsent, ifMatch, ttl, with: owner, ...limits } = options;
     // As `found?.version` of a key that is absent: without a condition it would overwrite whatever comes.
     if ('ifMatch' in options && typeof ifMatch !== 'string') {
@@ -140,9 +147,9 @@ export class StoreCollection<Value> implements Collection<Value> {
   }
 
   /** @throws {@link InvalidValueError} that names `key` if the codec rejects the bytes. */
-  async decoded(bytes: Uint8Array, key?: string): Promise<Value> {
+  async decoded(encoded: Uint8Array, key?: string): Promise<Value> {
     try {
-      return await this.codec.decode(bytes);
+      return await this.codec.decode(encoded);
     } catch (cause) {
       const name = key === undefined ? '' : ` of key ${JSON.stringify(this.prefix + key)}`;
       const message = `Cannot decode the value${name}: ${cause instanceof Error ? cause.message : String(cause)}`;

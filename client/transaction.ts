@@ -1,8 +1,8 @@
 /** `transaction`: reads and writes of keys with one `{tag}`, as if nobody else did anything meanwhile. */
 import { bytes } from './codecs.js';
-import type { Collection, Entry } from './collection.js';
+import type { Collection, Entry, WriteOptions } from './collection.js';
 import { ConflictError, InvalidRequestError } from './errors.js';
-import { ask, askToWrite, bytesIn, rowOf, storeOf } from './json-call.js';
+import { ask, askToWrite, bytesIn, optionFieldsOf, rowOf, storeOf } from './json-call.js';
 import type { Row } from './json-call.js';
 import type { StoreCollection } from './store-collection.js';
 import { pause } from './time-limit.js';
@@ -13,15 +13,26 @@ import type { CallOptions } from './transport.js';
 export interface Transaction<Value> {
   /** What is there, before anything that the transaction writes. */
   get(key: string): Promise<Entry<Value> | undefined>;
-  /** Nothing is written before `work` has ended. */
-  put(key: string, value: Value): void;
+  /**
+   * Writes a key when `work` has returned. As with `Collection.put`, the key becomes permanent unless `options`
+   * has `ttl` or `with`; pass `{ ttl: 'keep' }` to preserve its expiry. If a condition in `options` is not met,
+   * the transaction throws a `ConflictError`.
+   */
+  put(key: string, value: Value, options?: WriteOptions): void;
   delete(key: string): void;
-  increment(key: string, by?: number, bounds?: { min?: number; max?: number }): void;
+  /** Adds to a counter. `ttl` is in seconds, and applies only if the counter is created. */
+  increment(key: string, by?: number, options?: CounterOptions): void;
   /** Puts a job behind the others of a queue. */
   append(queue: string, value: Value): void;
 }
 
-interface Write<Value> {
+interface CounterOptions {
+  min?: number;
+  max?: number;
+  ttl?: number | undefined;
+}
+
+interface Write<Value> extends WriteOptions {
   op: 'put' | 'delete' | 'increment' | 'append';
   key: string;
   value?: Value;
@@ -58,6 +69,7 @@ export async function transaction<Value, Result>(
   const remainingMs = timeLeft(timeoutMs ?? store.transport.options.timeoutMs, false);
   const limits = () => ({ signal, timeoutMs: Math.max(0, remainingMs()) });
   let known: Reads = new Map();
+  let unexplainedConflicts = 0;
   for (;;) {
     const attempt = new Attempt(store, known, limits);
     let outcome: { result: Result } | { error: unknown };
@@ -71,9 +83,14 @@ export async function transaction<Value, Result>(
     } catch (error) {
       const pauseMs = Math.random() * conflictPauseMs;
       if (!(error instanceof ConflictError) || pauseMs >= remainingMs()) throw error;
+      if (attempt.reads.size === 0) throw error;
       await pause(pauseMs, signal);
       // All at once, so that the next run sees them as they were together.
       known = await readAll(store, attempt.reads, limits());
+      // One conflict with unchanged reads can be a key that was created and deleted in between.
+      const isUnexplained = attempt.hasOwnConditions && (await haveSameVersions(attempt.reads, known));
+      unexplainedConflicts = isUnexplained ? unexplainedConflicts + 1 : 0;
+      if (unexplainedConflicts > 1) throw error;
       continue;
     }
     if ('error' in outcome) throw outcome.error;
@@ -86,6 +103,8 @@ type Reads = Map<string, Promise<Entry<Uint8Array> | undefined>>;
 
 class Attempt<Value> implements Transaction<Value> {
   readonly reads: Reads = new Map();
+  /** Whether a write can cause a conflict although no key that was read has changed. */
+  hasOwnConditions = false;
   private readonly writes = new Map<string, Write<Value>>();
 
   constructor(
@@ -110,16 +129,19 @@ class Attempt<Value> implements Transaction<Value> {
     return entry;
   }
 
-  put(key: string, value: Value): void {
-    this.write({ op: 'put', key, value });
+  put(key: string, value: Value, options: WriteOptions = {}): void {
+    const fields = optionFieldsOf(this.store, options);
+    this.write({ op: 'put', key, value, ...fields });
+    const { ttl, ...conditions } = fields;
+    this.hasOwnConditions ||= ttl === 'keep' || Object.keys(conditions).length > 0;
   }
 
   delete(key: string): void {
     this.write({ op: 'delete', key });
   }
 
-  increment(key: string, by = 1, bounds: { min?: number; max?: number } = {}): void {
-    this.write({ op: 'increment', key, by, ...bounds });
+  increment(key: string, by = 1, options: CounterOptions = {}): void {
+    this.write({ op: 'increment', key, by, ...options });
   }
 
   append(queue: string, value: Value): void {
@@ -176,6 +198,13 @@ async function readAll(store: StoreCollection<unknown>, reads: Reads, limits: Ca
     known.set(key, Promise.resolve(absent ? undefined : { key, value: bytesIn(row), version }));
   }
   return known;
+}
+
+async function haveSameVersions(before: Reads, after: Reads): Promise<boolean> {
+  for (const [key, read] of before) {
+    if ((await read.catch(() => undefined))?.version !== (await after.get(key))?.version) return false;
+  }
+  return true;
 }
 
 function invalid(message: string): InvalidRequestError {

@@ -1,7 +1,13 @@
 /** What the client promises of keys that end, and of what they had before. */
-import { bytes, ConflictError, history, inspect, InvalidRequestError, undo } from '@kvorum/client';
+import { batch, bytes, ConflictError, history, increment, inspect, InvalidRequestError, renew, transaction, undo } from '@kvorum/client';
 import { equal, throws } from './case-checks.js';
 import type { ClientCase } from './case-checks.js';
+
+/** Returns the remaining TTL of a key in minutes, rounded up; undefined if it has none. */
+async function minutesLeft(kv: Parameters<typeof inspect>[0], key: string): Promise<number | undefined> {
+  const seconds = (await inspect(kv, key))?.expiresIn;
+  return seconds === undefined ? undefined : Math.ceil(seconds / 60 - 0.001);
+}
 
 export const endingCases: readonly ClientCase[] = [
   {
@@ -36,6 +42,89 @@ export const endingCases: readonly ClientCase[] = [
       equal((await kv.get('session'))?.value, 'bob');
       while ((await kv.get('session')) !== undefined) await new Promise((resolve) => setTimeout(resolve, 50));
       equal((await kv.get('settled'))?.value, 'bob');
+    },
+  },
+  {
+    name: 'sets and preserves TTLs in puts, updates, batches and transactions',
+    async run(all) {
+      const kv = all.collection('{ttl}:');
+      await kv.put('put', 'a', { ttl: 599.33405467916734 });
+      await batch(kv, [{ op: 'put', key: 'batch', value: 'a', ttl: 600, ifAbsent: true }]);
+      await kv.update('update', () => 'a', { ttl: 600 });
+      await transaction(kv, (t) => {
+        t.put('txn', 'a', { ttl: 600 });
+        t.increment('counter', 1, { ttl: 600 });
+      });
+      await kv.update('put', () => 'b');
+      await batch(kv, [{ op: 'put', key: 'batch', value: 'b', ttl: 'keep' }]);
+      await transaction(kv, (t) => {
+        t.put('txn', 'b', { ttl: 'keep' });
+        t.increment('counter');
+      });
+      for (const key of ['put', 'batch', 'update', 'txn', 'counter']) equal([key, await minutesLeft(kv, key)], [key, 10]);
+    },
+  },
+  {
+    name: 'attaches keys to an owner in updates, batches and transactions',
+    async run(all) {
+      const kv = all.collection('{owned}:');
+      await throws(ConflictError, () => kv.update('c', () => 'c', { with: 'owner' }));
+      await transaction(kv, (t) => {
+        for (const key of ['a', 'b']) t.put(key, key, { with: 'owner' });
+        t.put('owner', '', { ttl: 600 });
+      });
+      await kv.update('c', () => 'c', { with: 'owner' });
+      await batch(kv, [{ op: 'put', key: 'd', value: '1', with: 'owner' }]);
+      await kv.update('a', () => 'updated');
+      equal(await increment(kv, 'd'), 2);
+      await kv.delete('owner');
+      for (const key of ['a', 'b', 'c', 'd']) equal(await kv.get(key), undefined);
+    },
+  },
+  {
+    name: 'rejects ttl "keep" for an absent key, and the renewal of a permanent key',
+    async run(all) {
+      const kv = all.collection('{kept}:');
+      const keep = { ttl: 'keep' } as const;
+      const { version } = await kv.put('permanent', '5\n');
+      await throws(ConflictError, () => kv.put('absent', 'a', keep));
+      await throws(ConflictError, () => transaction(kv, (t) => t.put('absent', 'a', keep)));
+      let runs = 0;
+      await throws(ConflictError, () =>
+        transaction(kv, async (t) => {
+          runs += 1;
+          await t.get('permanent');
+          t.put('absent', 'a', keep);
+        }),
+      );
+      equal(runs, 2);
+      await throws(ConflictError, () => renew(kv, 'permanent', 60));
+      const results = await batch(kv, [
+        { op: 'put', key: 'absent', value: 'a', ...keep },
+        { op: 'renew', key: 'permanent', ttl: 60 },
+      ]);
+      equal(results, [
+        { type: 'conflict', key: 'absent', version: undefined },
+        { type: 'conflict', key: 'permanent', version },
+      ]);
+      equal([await kv.get('absent'), await minutesLeft(kv, 'permanent')], [undefined, undefined]);
+      equal(await increment(kv, 'permanent'), 6);
+    },
+  },
+  {
+    name: 'never restores an expiring value as a permanent key',
+    async run(kv) {
+      await kv.put('restored', 'ada', { ttl: 600 });
+      await kv.update('restored', () => 'bob');
+      await undo(kv, 'restored');
+      equal(await minutesLeft(kv, 'restored'), 10);
+      for (const change of [() => kv.delete('restored'), () => kv.put('restored', 'permanent')]) {
+        await change();
+        equal((await throws(InvalidRequestError, () => undo(kv, 'restored'))).code, 'expiry-required');
+        await throws(ConflictError, () => undo(kv, 'restored', { ttl: 300, ifMatch: '1-999999' }));
+        await undo(kv, 'restored', { ttl: 300 });
+        equal([(await kv.get('restored'))?.value, await minutesLeft(kv, 'restored')], ['ada', 5]);
+      }
     },
   },
   {

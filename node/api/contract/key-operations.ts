@@ -29,7 +29,7 @@ function valueResponses(content: object | null): Record<string, object> {
 
 const timeToLive = query(
   'ttl',
-  'Seconds: the key ends by itself after them, unless it is renewed. `keep`: it ends when it would have.',
+  'The TTL in seconds. `keep` preserves the expiry of an existing key, and fails if the key is absent.',
   { type: 'string', pattern: '^(keep|[0-9]+([.][0-9]+)?)$' },
 );
 const owner = query('with', 'Another key of the same {tag}: this one ends with it.', { type: 'string' });
@@ -68,13 +68,14 @@ const postOperation = (by: string) => ({
     query('min', 'Nothing is applied if the number would be less.', whole),
     query('max', 'Nothing is applied if it would be more.', whole),
     query('ttl', 'Seconds after which the number ends, if this makes it.', { type: 'number' }),
-    query('renew', 'Instead of `increment`: seconds that the value has from now on.', { type: 'number' }),
+    query('renew', 'Instead of `increment`: extends an existing TTL or claim to this many seconds.', { type: 'number' }),
     query('append', 'Instead: the body is a job of the queue that the key names, as `{jobs}/`.', flag),
     query('release', 'Instead: whoever holds the job gives it back, for others after so many seconds.', {
       type: 'number',
       default: 0,
     }),
     ifMatch,
+    ifNoneMatch,
     idempotencyKey,
     requestId,
   ],

@@ -105,6 +105,7 @@ export const historyOperations = {
       }),
       query('after', 'From the answer before: goes on there.', text),
       query('values', 'With their values.', flag),
+      query('expires', 'Marks the versions that had a TTL or an owner as `expiring`.', flag),
       requestId,
     ],
     responses: { '200': { description: 'The versions.', content: json('History') }, ...reading },

@@ -3,6 +3,7 @@
  * Without null, `anyOf` and lists of types, which generators of clients read each in its own way.
  */
 import { errorKinds } from '../../../core/errors.js';
+import { ttlSecondsMax } from '../../service/write.js';
 import { configurationKinds } from '../../../core/protocol/configuration-kind.js';
 import { count, integer, object, oneOf, text, valueForms, version } from './schema-parts.js';
 import { transferSchemas } from './transfer-schemas.js';
@@ -15,6 +16,23 @@ const transactionRow = object(
   { key: text, ...valueForms, type: text, version, absent: { type: 'boolean' } },
   ['value', 'base64', 'type', 'version', 'absent'],
 );
+
+/** The conditions and expiry options of a write in a batch or transaction. */
+const writeOptions = {
+  ifMatch: { ...text, description: 'Requires the key to have this version, or with `*` to exist.' },
+  ifNoneMatch: { ...text, description: 'Requires the key not to have this version, or with `*` to be absent.' },
+  ifAbsent: { type: 'boolean', description: 'Requires the key to be absent.' },
+  // It has no `type`, because it is a number or a string. Each keyword applies to one of the two.
+  ttl: {
+    description:
+      'The TTL in seconds. A put also accepts "keep", which preserves the expiry of an existing key. ' +
+      'An increment sets the TTL only if it creates the key.',
+    minimum: 0,
+    maximum: ttlSecondsMax,
+    pattern: '^keep$',
+  },
+  with: { ...text, description: 'For a put: the owner, a key of the same {tag} with which this key expires.' },
+};
 
 export const schemas = {
   Receipt: object(
@@ -38,12 +56,9 @@ export const schemas = {
         key: text,
         ...valueForms,
         type: { ...text, description: 'The media type to keep with the value.' },
-        ifMatch: { ...text, description: 'A version, or `*`.' },
-        ifNoneMatch: { ...text, description: 'A version, or `*`.' },
-        ifAbsent: { type: 'boolean' },
-        ttl: { type: 'number', description: 'Of `renew`: seconds that the value has from now on.' },
+        ...writeOptions,
       },
-      ['value', 'base64', 'type', 'ifMatch', 'ifNoneMatch', 'ifAbsent', 'ttl'],
+      ['value', 'base64', 'type', ...Object.keys(writeOptions)],
     ),
   },
   BatchResults: object({
@@ -99,11 +114,12 @@ export const schemas = {
             version,
             deleted: { type: 'boolean', description: 'It is the deletion of the key.' },
             created: { type: 'boolean', description: 'The key was absent before.' },
+            expiring: { type: 'boolean', description: 'With `expires=true`: it had a TTL or an owner.' },
             bytes: { ...count, description: 'Of the value.' },
             type: text,
             ...valueForms,
           },
-          ['deleted', 'created', 'bytes', 'type', 'value', 'base64'],
+          ['deleted', 'created', 'expiring', 'bytes', 'type', 'value', 'base64'],
         ),
       },
       after: { ...text, description: 'There may be older ones: they are asked for with it.' },
@@ -145,8 +161,9 @@ export const schemas = {
             by: integer,
             min: integer,
             max: integer,
+            ...writeOptions,
           },
-          ['value', 'base64', 'type', 'by', 'min', 'max'],
+          ['value', 'base64', 'type', 'by', 'min', 'max', ...Object.keys(writeOptions)],
         ),
       },
       read: { type: 'array', items: text },

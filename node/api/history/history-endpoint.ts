@@ -2,16 +2,17 @@
 import { Buffer } from 'node:buffer';
 import { KvorumError } from '../../../core/errors.js';
 import { keyBytesMost } from '../../../core/limits.js';
-import type { HistoryResult, PastChange } from '../../../core/protocol/history.js';
+import type { PastChange } from '../../../core/protocol/history.js';
 import type { Reply } from '../../../platform/http/reply.js';
 import type { KvService } from '../../service/kv-service.js';
 import type { Caller } from '../../service/operation.js';
-import type { HistoryCommand } from '../../service/operations/history.js';
+import type { HistoryCommand, VersionsResult } from '../../service/operations/history.js';
 import type { Endpoint } from '../endpoint.js';
 import { formatVersion } from '../../service/versions.js';
 import type { RequestHead } from '../http/request-head.js';
 import { keyOf, parseQuery } from '../key-path.js';
 import type { SplitTarget } from '../key-path.js';
+import { flagIn } from '../keys/range-call.js';
 import { failureReply, jsonReply } from '../keys/range-reply.js';
 import { valueFields } from '../../service/row-form.js';
 
@@ -29,15 +30,13 @@ export class HistoryEndpoint implements Endpoint<HistoryCommand> {
   }
 
   accept(_head: RequestHead, { path, query }: SplitTarget): HistoryCommand {
-    const parameters = parseQuery(query, ['key', 'limit', 'after', 'values']);
+    const parameters = parseQuery(query, ['key', 'limit', 'after', 'values', 'expires']);
     const key = keyOf(path, parameters, keyBytesMost, `${path}/`);
     const limit = numberIn(parameters, 'limit') ?? limitUsual;
-    const values = parameters.get('values') ?? 'false';
     if (limit > limitMax) throw malformed(`limit is at most ${limitMax}`);
-    if (values !== 'true' && values !== 'false') throw malformed('values is true or false');
     const throughSeq = numberIn(parameters, 'after') ?? 0;
-    const asked = { key, version: null, throughSeq, limit, hasValues: values === 'true' };
-    return { type: 'history', query: asked };
+    const asked = { key, version: null, throughSeq, limit, hasValues: flagIn(parameters, 'values') };
+    return { type: 'history', query: asked, withExpiry: flagIn(parameters, 'expires') };
   }
 
   perform(
@@ -51,10 +50,11 @@ export class HistoryEndpoint implements Endpoint<HistoryCommand> {
   }
 }
 
-function historyReply({ query: { key, hasValues } }: HistoryCommand, result: HistoryResult): Reply {
+function historyReply({ query: { key, hasValues } }: HistoryCommand, result: VersionsResult): Reply {
   if (result.type === 'notApplied') return failureReply(result);
   const { changes, nextSeq } = result.type === 'gone' ? { changes: [], nextSeq: 0 } : result;
-  const versions = changes.map((change) => rowOf(change, hasValues));
+  const versions = changes.map((change) => ({
+...rowOf(change, hasValues), ...(result.expiring?.has(change) === true ? { expiring: true } : {}) }));
   const after = nextSeq === 0 ? {} : { after: String(nextSeq) };
   return jsonReply({ key: Buffer.from(key).toString('utf8'), versions, ...after });
 }
@@ -76,5 +76,5 @@ function numberIn(parameters: ReadonlyMap<string, string>, name: string): number
 }
 
 function malformed(why: string): KvorumError {
-  return new KvorumError('malformed-query', `The query is refused: ${why}.`);
+  return new KvorumError('malformed-query', `Nothing was applied: ${why}.`);
 }

@@ -1,16 +1,59 @@
 /** Lists the versions of a key that the log still contains, latest first. */
-import type { HistoryQuery, HistoryResult } from '../../../core/protocol/history.js';
-import type { Operation } from '../operation.js';
+import { deadlineKey, expiringKeyBytesMax } from '../../../core/protocol/expiry.js';
+import type { HistoryQuery, HistoryResult, PastChange } from '../../../core/protocol/history.js';
+import type { NotApplied } from '../../../core/protocol/operation.js';
+import { KeyOrderedRun, readWeight } from '../../coordinator/batch.js';
+import type { Operation, OperationContext } from '../operation.js';
+import { formatVersion } from '../versions.js';
 
 export interface HistoryCommand {
   type: 'history';
   query: HistoryQuery;
+  /** Requests which versions had a TTL or an owner. */
+  withExpiry: boolean;
 }
 
-export const history: Operation<HistoryCommand, HistoryResult> = {
+/** `expiring`: the changes that had a TTL or an owner, if that was requested. */
+export type VersionsResult = HistoryResult & { expiring?: ReadonlySet<PastChange> };
+
+export const history: Operation<HistoryCommand, VersionsResult> = {
   access: 'read',
 
   permissions: ({ query }) => [{ verb: 'read', keys: query.key }],
 
-  run: ({ query }, _caller, { store }, done) => store.history(query, done),
+  run({ query, withExpiry }, _caller, context, done) {
+    context.store.history(query, (result) => {
+      if (!withExpiry || result.type !== 'found' || query.key.length > expiringKeyBytesMax) return done(result);
+      // The store reuses the memory of the values after this callback returns.
+      const changes = result.changes.map((change) => ({ ...change, value: new Uint8Array(change.value) }));
+      findExpiring(query.key, changes, context, (expiring) =>
+        done(expiring instanceof Set ? { ...result, changes, expiring } : expiring),
+      );
+    });
+  },
 };
+
+/** Finds the changes whose log entry also wrote the key's expiry record. */
+function findExpiring(
+  key: Uint8Array,
+  changes: readonly PastChange[],
+  { store }: OperationContext,
+  done: (expiring: Set<PastChange> | NotApplied) => void,
+): void {
+  const expiring = new Set<PastChange>();
+  let failure: NotApplied | null = null;
+  const query = { key: deadlineKey(key), throughSeq: 0, limit: 1, hasValues: false };
+  const puts = changes.filter(({ isDelete }) => !isDelete);
+  new KeyOrderedRun(puts, {
+    keyOf: ({ version }) => formatVersion(version),
+    weightOf: () => readWeight,
+    perform: (change, _index, performed) =>
+      store.history({ ...query, version: change.version }, (record) => {
+        if (record.type === 'notApplied') failure = record;
+        // If the entry was just compacted, the safe assumption is that the version had a TTL.
+        else if (record.type === 'gone' || record.changes[0]?.isDelete === false) expiring.add(change);
+        performed();
+      }),
+    done: () => done(failure ?? expiring),
+  }).start();
+}

@@ -55,6 +55,11 @@ export class MemoryStore implements Store {
   private readonly remembered = new Map<string, Remembered>();
   private seq = 0;
 
+  /** The total size of the log entries. */
+  get logBytes(): number {
+    return this.entries.reduce((sum, { bytes }) => sum + bytes.length, 0);
+  }
+
   write(operation: WriteOperation, done: (outcome: WriteOutcome) => void): void {
     this.writes.push(operation);
     const outcome = this.applied(operation);

@@ -1,0 +1,54 @@
+/** Writes that a current worker forwards to a primary of release 0.2.0, which lacks the `tx` capability. */
+import { expect, it } from '@jest/globals';
+import { defaultLimits } from '../../../core/limits.js';
+import type { WriteOperation, WriteOutcome } from '../../../core/protocol/operation.js';
+import { encodeTransaction } from '../../../core/protocol/transaction.js';
+import { recordIdOf } from '../../../node/idempotency-lookup.js';
+import { noArguments, storeOperationOf } from '../../../node/service/store-operations.js';
+import { unconditional } from '../../../node/service/write.js';
+import type { Condition } from '../../../node/service/write.js';
+import { ringOf } from '../../support/ring-of.js';
+import { JoinedWorkers } from './joined-workers.js';
+
+const [key, value] = [Buffer.from('session'), Buffer.from('ada')];
+
+function putWithTtl(condition: Condition): WriteOperation {
+  const expiry = { type: 'ttl', ttlMs: 5_000 } as const;
+  return storeOperationOf({ type: 'put', key, value, contentType: '', condition, expiry }, 'id', defaultLimits);
+}
+
+function forward(operation: WriteOperation, isPrimaryCurrent: boolean) {
+  const workers = new JoinedWorkers({ hasCapability: () => isPrimaryCurrent });
+  for (const { replicas } of [workers.a, workers.b]) replicas.record = ringOf(1, 1, 'b');
+  const outcomes: WriteOutcome[] = [];
+  workers.a.coordinator.write(operation, (outcome) => outcomes.push(outcome));
+  workers.deliver();
+  workers.now += defaultLimits.requestDeadlineMs;
+  workers.a.coordinator.tick();
+  return { received: workers.b.replicas.writes.map((write) => write.operation), outcomes };
+}
+
+it.each([true, false])('requests a version-only read only from a current primary (%s)', (isCurrent) => {
+  const { received } = forward(putWithTtl(unconditional), isCurrent);
+  expect(received.map(({ type, headOnly = false }) => [type, headOnly])).toEqual([['transaction', isCurrent]]);
+});
+
+it('recognizes a retry of a put that a 0.2.0 worker has sent', () => {
+  const operations = [
+    { ...noArguments, type: 'put', key, value } as const,
+    { ...noArguments, type: 'expire', key, by: 5_000 } as const,
+  ];
+  const encoded = encodeTransaction({ conditions: [], operations, reads: [key] });
+  const fields = { key, value: encoded, contentType: '', precondition: unconditional, idempotencyKey: 'id' };
+  const { received } = forward(putWithTtl(unconditional), true);
+  expect(received.map(recordIdOf)).toEqual([recordIdOf({ type: 'transaction', ...fields })]);
+});
+
+it('does not forward a condition that the primary would misread', () => {
+  const operation = () => putWithTtl({ type: 'ifNoneMatch', versions: [{ epoch: 1, seq: 1 }] });
+  expect(forward(operation(), true).received).toHaveLength(1);
+  expect(forward(operation(), false)).toMatchObject({
+    received: [],
+    outcomes: [{ type: 'notApplied', reason: 'unavailable' }],
+  });
+});
