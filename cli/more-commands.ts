@@ -135,7 +135,7 @@ function timeAt(text: string): number {
   throw new InvalidArgumentError('It is no time with its zone.');
 }
 
-export function addHistoryCommands(program: Command, run: Run): void {
+export function addHistoryCommands(program: Command, run: Run, timeOf: (text: string) => number): void {
   program
     .command('history')
     .description('list the versions that a key had, the newest first')

@@ -61,7 +61,7 @@ export function createProgram(run: Run): Command {
     .addHelpText('after', closing());
   addKubeOptions(program);
   addKeyCommands(program, run);
-  addHistoryCommands(program, run);
+  addHistoryCommands(program, run, timeOf);
   addListCommands(program, run);
   addNumberCommands(program, run, timeOf);
   addWaitingCommands(program, run, timeOf);

@@ -3,7 +3,17 @@ export { batch } from './batch.js';
 export type { BatchOperation, BatchResult } from './batch.js';
 export { bytes, json, text } from './codecs.js';
 export type { Codec } from './codecs.js';
-export type { Collection, DeleteOptions, Entry, ExpiryOptions, GetOptions, PutOptions, Receipt, UpdateOptions, WriteOptions } from './collection.js';
+export type {
+  Collection,
+  DeleteOptions,
+  Entry,
+  ExpiryOptions,
+  GetOptions,
+  PutOptions,
+  Receipt,
+  UpdateOptions,
+  WriteOptions,
+} from './collection.js';
 export { connect } from './connect.js';
 export type { ConnectOptions } from './connect.js';
 export { increment } from './counter.js';

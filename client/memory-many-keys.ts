@@ -70,7 +70,9 @@ function isWritable(table: MemoryTable, write: Operation, transaction: readonly 
   if (write.with === undefined) return true;
   const stored = table.get(write.with);
   const written = transaction.find(({ key }) => key === write.with);
-  return written === undefined ? canOwn(stored) : written.op !== 'delete' && canOwn(expiryAfter(written, stored));
+  return written === undefined
+    ? canOwn(stored)
+    : written.op !== 'delete' && canOwn(expiryAfter(written, stored));
 }
 
 function resultOf(table: MemoryTable, operation: Operation): object {
@@ -78,7 +80,8 @@ function resultOf(table: MemoryTable, operation: Operation): object {
   const row = table.get(key);
   if (op === 'get') return row === undefined ? { status: 404 } : { status: 200, ...shown(row) };
   if (!isWritable(table, operation)) return { status: 412, version: row?.version };
-  if (op === 'renew' && row !== undefined) return { status: 200, version: row.version, ...extend(row, Number(ttl)) };
+  if (op === 'renew' && row !== undefined)
+    return { status: 200, version: row.version, ...extend(row, Number(ttl)) };
   if (op === 'delete' && row === undefined) return { status: 404 };
   const version = table.nextVersion();
   if (op === 'delete') table.delete(key, version);
@@ -184,5 +187,10 @@ function told({ row, ...change }: MemoryChange): object {
 function rowOf(operation: Operation, version: string, before?: MemoryRow): MemoryRow {
   const { op, value, base64 = '', type = '' } = operation;
   const contentType = op === 'increment' ? (before?.contentType ?? '') : type;
-  return { value: bytesOf(value ?? bytesOfBase64(base64)), contentType, version, ...expiryAfter(operation, before) };
+  return {
+    value: bytesOf(value ?? bytesOfBase64(base64)),
+    contentType,
+    version,
+    ...expiryAfter(operation, before),
+  };
 }

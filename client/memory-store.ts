@@ -89,7 +89,12 @@ export class MemoryStore {
     if (write.with !== undefined && !canOwn(this.table.get(write.with))) {
       return problem(412, 'precondition-failed', 'The key that `with` names does not exist.');
     }
-    this.table.put(key, { value, contentType: headers['Content-Type'] ?? '', version, ...expiryAfter(write, row) });
+    this.table.put(key, {
+      value,
+      contentType: headers['Content-Type'] ?? '',
+      version,
+      ...expiryAfter(write, row),
+    });
     return { status: row === undefined ? 201 : 200, headers: { etag: `"${version}"` } };
   }
 

@@ -44,7 +44,8 @@ export function unmetCondition(
   { op, ifMatch, ifAbsent, ttl }: MemoryWrite,
   row: MemoryRow | undefined,
 ): string | undefined {
-  const matches = ifMatch === undefined || (row !== undefined && (ifMatch === '*' || ifMatch === row.version));
+  const matches =
+    ifMatch === undefined || (row !== undefined && (ifMatch === '*' || ifMatch === row.version));
   if (!matches || (ifAbsent === true && row !== undefined)) return 'The key does not meet the condition.';
   if (ttl === 'keep' && row === undefined) return 'ttl=keep requires an existing key.';
   const isPermanent = row?.heldUntil === undefined && (row?.endsAt ?? Infinity) === Infinity;
@@ -58,7 +59,8 @@ export function canOwn(owner: Expiry | undefined): boolean {
 
 /** Returns the expiry of a key after a put or an increment. An increment sets a TTL only on a new key. */
 export function expiryAfter({ op, ttl, with: owner }: MemoryWrite, row: MemoryRow | undefined): Expiry {
-  if (row !== undefined && (ttl === 'keep' || op === 'increment')) return { endsAt: row.endsAt, owner: row.owner };
+  if (row !== undefined && (ttl === 'keep' || op === 'increment'))
+    return { endsAt: row.endsAt, owner: row.owner };
   return { endsAt: typeof ttl === 'number' ? performance.now() + 1_000 * ttl : Infinity, owner };
 }
 

@@ -1,7 +1,15 @@
 /** A collection whose values are in a store. */
 import { bytes } from './codecs.js';
 import type { Codec } from './codecs.js';
-import type { Collection, DeleteOptions, Entry, GetOptions, PutOptions, Receipt, UpdateOptions } from './collection.js';
+import type {
+  Collection,
+  DeleteOptions,
+  Entry,
+  GetOptions,
+  PutOptions,
+  Receipt,
+  UpdateOptions,
+} from './collection.js';
 import { ConflictError, InvalidRequestError, InvalidValueError, KvorumError } from './errors.js';
 import type { Reply } from './reply.js';
 import { isNewer, SessionMemory } from './session-memory.js';
@@ -69,7 +77,8 @@ export class StoreCollection<Value> implements Collection<Value> {
         const pauseMs = Math.random() * conflictPauseMs;
         if (!(error instanceof ConflictError) || pauseMs >= remainingMs()) throw error;
         // A retry does not help if the owner is missing.
-        const isOwnerMissing = owner !== undefined && (await this.collection('', bytes).get(owner, limits())) === undefined;
+        const isOwnerMissing =
+          owner !== undefined && (await this.collection('', bytes).get(owner, limits())) === undefined;
         if (isOwnerMissing) throw error;
         await pause(pauseMs, signal);
       }

@@ -1,5 +1,16 @@
 /** What the client promises of keys that end, and of what they had before. */
-import { batch, bytes, ConflictError, history, increment, inspect, InvalidRequestError, renew, transaction, undo } from '@kvorum/client';
+import {
+  batch,
+  bytes,
+  ConflictError,
+  history,
+  increment,
+  inspect,
+  InvalidRequestError,
+  renew,
+  transaction,
+  undo,
+} from '@kvorum/client';
 import { equal, throws } from './case-checks.js';
 import type { ClientCase } from './case-checks.js';
 
@@ -61,7 +72,8 @@ export const endingCases: readonly ClientCase[] = [
         t.put('txn', 'b', { ttl: 'keep' });
         t.increment('counter');
       });
-      for (const key of ['put', 'batch', 'update', 'txn', 'counter']) equal([key, await minutesLeft(kv, key)], [key, 10]);
+      for (const key of ['put', 'batch', 'update', 'txn', 'counter'])
+        equal([key, await minutesLeft(kv, key)], [key, 10]);
     },
   },
   {

@@ -68,7 +68,9 @@ const postOperation = (by: string) => ({
     query('min', 'Nothing is applied if the number would be less.', whole),
     query('max', 'Nothing is applied if it would be more.', whole),
     query('ttl', 'Seconds after which the number ends, if this makes it.', { type: 'number' }),
-    query('renew', 'Instead of `increment`: extends an existing TTL or claim to this many seconds.', { type: 'number' }),
+    query('renew', 'Instead of `increment`: extends an existing TTL or claim to this many seconds.', {
+      type: 'number',
+    }),
     query('append', 'Instead: the body is a job of the queue that the key names, as `{jobs}/`.', flag),
     query('release', 'Instead: whoever holds the job gives it back, for others after so many seconds.', {
       type: 'number',

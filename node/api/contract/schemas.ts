@@ -20,7 +20,10 @@ const transactionRow = object(
 /** The conditions and expiry options of a write in a batch or transaction. */
 const writeOptions = {
   ifMatch: { ...text, description: 'Requires the key to have this version, or with `*` to exist.' },
-  ifNoneMatch: { ...text, description: 'Requires the key not to have this version, or with `*` to be absent.' },
+  ifNoneMatch: {
+    ...text,
+    description: 'Requires the key not to have this version, or with `*` to be absent.',
+  },
   ifAbsent: { type: 'boolean', description: 'Requires the key to be absent.' },
   // It has no `type`, because it is a number or a string. Each keyword applies to one of the two.
   ttl: {
@@ -31,7 +34,10 @@ const writeOptions = {
     maximum: ttlSecondsMax,
     pattern: '^keep$',
   },
-  with: { ...text, description: 'For a put: the owner, a key of the same {tag} with which this key expires.' },
+  with: {
+    ...text,
+    description: 'For a put: the owner, a key of the same {tag} with which this key expires.',
+  },
 };
 
 export const schemas = {

@@ -54,7 +54,9 @@ function historyReply({ query: { key, hasValues } }: HistoryCommand, result: Ver
   if (result.type === 'notApplied') return failureReply(result);
   const { changes, nextSeq } = result.type === 'gone' ? { changes: [], nextSeq: 0 } : result;
   const versions = changes.map((change) => ({
-...rowOf(change, hasValues), ...(result.expiring?.has(change) === true ? { expiring: true } : {}) }));
+    ...rowOf(change, hasValues),
+    ...(result.expiring?.has(change) === true ? { expiring: true } : {}),
+  }));
   const after = nextSeq === 0 ? {} : { after: String(nextSeq) };
   return jsonReply({ key: Buffer.from(key).toString('utf8'), versions, ...after });
 }

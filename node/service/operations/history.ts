@@ -23,7 +23,8 @@ export const history: Operation<HistoryCommand, VersionsResult> = {
 
   run({ query, withExpiry }, _caller, context, done) {
     context.store.history(query, (result) => {
-      if (!withExpiry || result.type !== 'found' || query.key.length > expiringKeyBytesMax) return done(result);
+      if (!withExpiry || result.type !== 'found' || query.key.length > expiringKeyBytesMax)
+        return done(result);
       // The store reuses the memory of the values after this callback returns.
       const changes = result.changes.map((change) => ({ ...change, value: new Uint8Array(change.value) }));
       findExpiring(query.key, changes, context, (expiring) =>

@@ -28,7 +28,12 @@ interface Body {
   [field: string]: unknown;
 }
 
-async function send(method: string, target: string, body: string | Uint8Array | null, headers: Headers = {}): Promise<Body> {
+async function send(
+  method: string,
+  target: string,
+  body: string | Uint8Array | null,
+  headers: Headers = {},
+): Promise<Body> {
   const response = await api.fetch(target, { method, body, headers });
   const path = target.startsWith('/v1/kv/') ? kvPath : target.replace(/\?.*/, '');
   const text = new TextDecoder().decode(await checkReply(method, path, response));
@@ -36,11 +41,15 @@ async function send(method: string, target: string, body: string | Uint8Array | 
 }
 
 const keyTarget = (key: string, query: string) => `/v1/kv/${encodeURIComponent(key)}?${query}`;
-const put = (key: string, query = '', headers: Headers = {}, value = 'v') => send('PUT', keyTarget(key, query), value, headers);
-const post = (key: string, query: string, headers: Headers = {}) => send('POST', keyTarget(key, query), null, headers);
-const renew = (key: string, seconds: number, headers: Headers = {}) => post(key, `renew=${seconds}`, { 'If-Match': '*', ...headers });
+const put = (key: string, query = '', headers: Headers = {}, value = 'v') =>
+  send('PUT', keyTarget(key, query), value, headers);
+const post = (key: string, query: string, headers: Headers = {}) =>
+  send('POST', keyTarget(key, query), null, headers);
+const renew = (key: string, seconds: number, headers: Headers = {}) =>
+  post(key, `renew=${seconds}`, { 'If-Match': '*', ...headers });
 const txn = (body: object, headers: Headers = {}) => send('POST', '/v1/txn', JSON.stringify(body), headers);
-const batch = (items: object[], headers: Headers = {}) => send('POST', '/v1/batch', JSON.stringify(items), headers);
+const batch = (items: object[], headers: Headers = {}) =>
+  send('POST', '/v1/batch', JSON.stringify(items), headers);
 
 /** Returns the remaining TTL in seconds, or null if the key has none. */
 async function ttlOf(key: string): Promise<number | null> {
@@ -54,7 +63,10 @@ describe('a renewal', () => {
     await put('{t}dependent', 'with={t}owner');
     const before = new Map(api.store.rows);
     for (const key of ['{t}owner', '{t}dependent'])
-      expect(await renew(key, 5)).toMatchObject({ status: 412, detail: expect.stringContaining('no TTL or claim') });
+      expect(await renew(key, 5)).toMatchObject({
+        status: 412,
+        detail: expect.stringContaining('no TTL or claim'),
+      });
     expect(api.store.rows).toEqual(before);
   });
 
@@ -119,7 +131,8 @@ describe('a retried put with a TTL', () => {
   it('does not report a lost lock as acquired, or as never applied', async () => {
     const [, retry] = await retryAfterOverwrite('lost', { 'If-None-Match': '*' });
     expect(retry).toMatchObject({ status: 409, code: 'lease-over', applied: 'unknown' });
-    const lock = () => batch([{ op: 'put', key: 'b', value: '', ttl: 60, ifAbsent: true }], { 'Idempotency-Key': 'b' });
+    const lock = () =>
+      batch([{ op: 'put', key: 'b', value: '', ttl: 60, ifAbsent: true }], { 'Idempotency-Key': 'b' });
     await lock();
     await put('b');
     expect((await lock()).results).toMatchObject([{ status: 409, code: 'lease-over' }]);
@@ -141,7 +154,10 @@ interface Options {
   ifNoneMatch?: string;
 }
 
-const writers: Record<string, (key: string, options: Options, headers?: Headers) => Promise<number | undefined>> = {
+const writers: Record<
+  string,
+  (key: string, options: Options, headers?: Headers) => Promise<number | undefined>
+> = {
   async 'a single-key put'(key, { ifMatch, ifNoneMatch, ...expiry }, more = {}) {
     const headers = { ...more };
     if (ifMatch !== undefined) headers['If-Match'] = `"${ifMatch}"`;
@@ -173,19 +189,29 @@ describe.each(Object.entries(writers))('%s', (_name, write) => {
     expect(api.store.rows.size).toBe(0);
   });
 
-  it.each<Options>([{}, { ttl: 60 }, { ttl: 'keep' }, { with: '{t}owner' }])('evaluates conditions with %j', async (expiry) => {
-    await put('{t}owner');
-    const current = async () => (await put('{t}a')).version ?? '';
-    const statuses = [
-      await write('{t}a', { ...expiry, ifMatch: await current() }),
-      await write('{t}a', { ...expiry, ifMatch: '1-1' }),
-      await write('{t}a', { ...expiry, ifNoneMatch: await current() }),
-      await write('{t}a', { ...expiry, ifNoneMatch: '1-1' }),
-    ];
-    expect(statuses).toEqual([200, 412, 412, 200]);
-  });
+  it.each<Options>([{}, { ttl: 60 }, { ttl: 'keep' }, { with: '{t}owner' }])(
+    'evaluates conditions with %j',
+    async (expiry) => {
+      await put('{t}owner');
+      const current = async () => (await put('{t}a')).version ?? '';
+      const statuses = [
+        await write('{t}a', { ...expiry, ifMatch: await current() }),
+        await write('{t}a', { ...expiry, ifMatch: '1-1' }),
+        await write('{t}a', { ...expiry, ifNoneMatch: await current() }),
+        await write('{t}a', { ...expiry, ifNoneMatch: '1-1' }),
+      ];
+      expect(statuses).toEqual([200, 412, 412, 200]);
+    },
+  );
 
-  it.each<Options>([{ ttl: 0 }, { ttl: -1 }, { ttl: 1e9 }, { ttl: 5, with: '{t}b' }, { with: '{t}a' }, { ttl: 'keep', ifNoneMatch: '*' }])('rejects %j', async (options) => {
+  it.each<Options>([
+    { ttl: 0 },
+    { ttl: -1 },
+    { ttl: 1e9 },
+    { ttl: 5, with: '{t}b' },
+    { with: '{t}a' },
+    { ttl: 'keep', ifNoneMatch: '*' },
+  ])('rejects %j', async (options) => {
     expect([await write('{t}a', options), api.store.writes]).toEqual([400, []]);
   });
 
@@ -211,7 +237,8 @@ describe('a transaction', () => {
 
   it('returns its numbers to a retry even if its reads were too large to store', async () => {
     await put('{t}large', '', {}, 'x'.repeat(100_000));
-    const run = () => txn({ do: [{ op: 'increment', key: '{t}n', by: 7 }], read: ['{t}large'] }, { 'Idempotency-Key': 'n' });
+    const run = () =>
+      txn({ do: [{ op: 'increment', key: '{t}n', by: 7 }], read: ['{t}large'] }, { 'Idempotency-Key': 'n' });
     const { version } = await run();
     expect(await run()).toEqual({ status: 200, version, numbers: [7], rows: [], truncated: true });
   });
@@ -226,8 +253,11 @@ describe('a transaction', () => {
   });
 
   it('counts a put with a TTL as two operations', async () => {
-    const writes = (length: number) => Array.from({ length }, (_, at) => ({ op: 'put', key: `{t}${at}`, value: '', ttl: 60 }));
-    expect([(await txn({ do: writes(501) })).status, (await txn({ do: writes(500) })).status]).toEqual([400, 200]);
+    const writes = (length: number) =>
+      Array.from({ length }, (_, at) => ({ op: 'put', key: `{t}${at}`, value: '', ttl: 60 }));
+    expect([(await txn({ do: writes(501) })).status, (await txn({ do: writes(500) })).status]).toEqual([
+      400, 200,
+    ]);
   });
 });
 

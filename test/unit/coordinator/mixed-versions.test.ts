@@ -14,7 +14,11 @@ const [key, value] = [Buffer.from('session'), Buffer.from('ada')];
 
 function putWithTtl(condition: Condition): WriteOperation {
   const expiry = { type: 'ttl', ttlMs: 5_000 } as const;
-  return storeOperationOf({ type: 'put', key, value, contentType: '', condition, expiry }, 'id', defaultLimits);
+  return storeOperationOf(
+    { type: 'put', key, value, contentType: '', condition, expiry },
+    'id',
+    defaultLimits,
+  );
 }
 
 function forward(operation: WriteOperation, isPrimaryCurrent: boolean) {
@@ -30,7 +34,9 @@ function forward(operation: WriteOperation, isPrimaryCurrent: boolean) {
 
 it.each([true, false])('requests a version-only read only from a current primary (%s)', (isCurrent) => {
   const { received } = forward(putWithTtl(unconditional), isCurrent);
-  expect(received.map(({ type, headOnly = false }) => [type, headOnly])).toEqual([['transaction', isCurrent]]);
+  expect(received.map(({ type, headOnly = false }) => [type, headOnly])).toEqual([
+    ['transaction', isCurrent],
+  ]);
 });
 
 it('recognizes a retry of a put that a 0.2.0 worker has sent', () => {
