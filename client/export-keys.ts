@@ -1,5 +1,6 @@
 /** `exportKeys`: writes keys, values and expiry times in the export file format. */
 import type { Collection } from './collection.js';
+import { KvorumError, UnsupportedError } from './errors.js';
 import { formatTrailer } from './export-format.js';
 import type { ExportRow } from './export-format.js';
 import { ask, storeOf, targetOf } from './json-call.js';
@@ -39,11 +40,19 @@ export async function* exportKeys(
   let after: string | undefined;
   do {
     const target = targetOf('/v1/export', { ...query, after });
-    const page = await ask<ExportPage>(store, { method: 'GET', target, field: 'keys', signal, timeoutMs });
+    const page = await ask<ExportPage>(store, { method: 'GET', target, field: 'keys', signal, timeoutMs }).catch(rethrowUnsupported);
     if (page.keys.length > 0) yield page.keys.map((row) => `${JSON.stringify(row)}\n`).join('');
     rows += page.keys.length;
     omitted += page.omitted ?? 0;
     ({ after } = page);
   } while (after !== undefined);
   yield formatTrailer(rows, omitted);
+}
+
+/** Rethrows an error, and explains it if the worker is too old to know a parameter of export or import. */
+export function rethrowUnsupported(error: unknown): never {
+  if (!(error instanceof KvorumError) || error.code !== 'unknown-parameter') throw error;
+  const { code, applied, requestId, attempts } = error;
+  const message = `The worker runs an earlier release that would lose expiry times. Upgrade it first: ${error.message}`;
+  throw new UnsupportedError(message, { code, applied, requestId, attempts, cause: error });
 }

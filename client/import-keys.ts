@@ -3,6 +3,7 @@ import type { Collection } from './collection.js';
 import { InvalidRequestError, KvorumError, UnknownOutcomeError } from './errors.js';
 import { invalidLine, readExport } from './export-format.js';
 import type { ExportLine, ExportSource } from './export-format.js';
+import { rethrowUnsupported } from './export-keys.js';
 import { askToWrite, storeOf, targetOf } from './json-call.js';
 import type { StoreCollection } from './store-collection.js';
 import type { CallOptions } from './transport.js';
@@ -163,7 +164,7 @@ class ImportRun {
     const keys = lines.map(({ row }) => row.key.slice(this.store.prefix.length));
     const call = { method: 'POST', target, lines: body, field: 'rows', signal, timeoutMs } as const;
     this.inFlight = lines;
-    const response = await askToWrite<ImportResponse>(this.store, keys, call, () => []);
+    const response = await askToWrite<ImportResponse>(this.store, keys, call, () => []).catch(rethrowUnsupported);
     this.inFlight = [];
     for (const name of ['rows', 'expired', 'conflicts', 'created', 'replaced', 'equal', 'kept'] as const)
       this.result[name] += response[name] ?? 0;

@@ -142,7 +142,45 @@ describe('an invalid file', () => {
   });
 });
 
+describe('dependent keys', () => {
+  const dependents = (length: number, value: string) => [
+    ...Array.from({ length }, (_, at) => ({ key: `{t}a${at}`, value, with: '{t}z' })),
+    { key: '{t}z', value: '' },
+  ];
+
+  it('are written a few at a time, because they share one primary', async () => {
+    await client().put('{t}z', '');
+    api.store.held = [];
+    const imported = overHttp(dependents(100, '').slice(0, -1));
+    while (api.store.held.length === 0) await new Promise((resolve) => setImmediate(resolve));
+    expect(api.store.held).toHaveLength(32);
+    api.store.release();
+    expect(await imported).toEqual({ rows: 100 });
+  });
+
+  it('that exceed the buffer before their owner are stored by a second import', async () => {
+    const large = await new RunningApi().start();
+    const body = fileOf(dependents(42, 'x'.repeat(1_000_000)));
+    const send = async () => (await large.fetch('/v1/import?partial=true', { method: 'PUT', body })).text();
+    try {
+      expect(await send()).toMatch(/import the file again.* 7 dependent rows were not stored.*36 in total/);
+      expect(JSON.parse(await send())).toEqual({ rows: 43 });
+    } finally {
+      await large.stop();
+    }
+  });
+});
+
 describe('importKeys', () => {
+  it('sends no row with an absolute expiry time to a worker that would ignore it', async () => {
+    // Release 0.2.0 rejects unknown parameters, but ignores unknown fields.
+    const earlier: Fetch = (url, init) => fetch(url.replace('missingOwner', 'unknown'), init as RequestInit);
+    const load = (row: object) => importKeys(client(earlier), [fileOf([row])], { partial: true });
+    const rejected = load({ key: 'a', value: '', expiresAt: inSeconds(600) });
+    await expect(rejected).rejects.toMatchObject({ name: 'UnsupportedError', applied: 'nothing' });
+    expect(await load({ key: 'b', value: '', ttl: 600 })).toMatchObject({ rows: 1 });
+  });
+
   it('does not apply a row twice when it retries a request', async () => {
     let isFirst = true;
     const lossy: Fetch = async (url, init) => {
