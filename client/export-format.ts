@@ -100,8 +100,8 @@ export async function* readExport(
 
 /** Returns the error for an invalid line of an export file. */
 export function invalidLine(number: number, problem: string): InvalidRequestError {
-  const facts = { code: 'invalid-export', applied: 'nothing' } as const;
-  return new InvalidRequestError(`Invalid export at line ${number}: ${problem}.`, facts);
+  const context = { code: 'invalid-export', applied: 'nothing' } as const;
+  return new InvalidRequestError(`Invalid export at line ${number}: ${problem}.`, context);
 }
 
 /** Yields the lines that are not blank. */

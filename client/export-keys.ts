@@ -40,7 +40,13 @@ export async function* exportKeys(
   let after: string | undefined;
   do {
     const target = targetOf('/v1/export', { ...query, after });
-    const page = await ask<ExportPage>(store, { method: 'GET', target, field: 'keys', signal, timeoutMs }).catch(rethrowUnsupported);
+    const page = await ask<ExportPage>(store, {
+      method: 'GET',
+      target,
+      field: 'keys',
+      signal,
+      timeoutMs,
+    }).catch(rethrowUnsupported);
     if (page.keys.length > 0) yield page.keys.map((row) => `${JSON.stringify(row)}\n`).join('');
     rows += page.keys.length;
     omitted += page.omitted ?? 0;

@@ -164,7 +164,9 @@ class ImportRun {
     const keys = lines.map(({ row }) => row.key.slice(this.store.prefix.length));
     const call = { method: 'POST', target, lines: body, field: 'rows', signal, timeoutMs } as const;
     this.inFlight = lines;
-    const response = await askToWrite<ImportResponse>(this.store, keys, call, () => []).catch(rethrowUnsupported);
+    const response = await askToWrite<ImportResponse>(this.store, keys, call, () => []).catch(
+      rethrowUnsupported,
+    );
     this.inFlight = [];
     for (const name of ['rows', 'expired', 'conflicts', 'created', 'replaced', 'equal', 'kept'] as const)
       this.result[name] += response[name] ?? 0;

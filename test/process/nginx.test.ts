@@ -77,7 +77,7 @@ describeWith('nginx')('the documented nginx configuration', () => {
     expect(text).toContain('event: live');
   });
 
-  it('reports an export that is cut short as a transfer error', async () => {
+  it('reports an export that is interrupted as a transfer error', async () => {
     const row = { version: { epoch: 3, seq: 1 }, contentType: '', value: Buffer.from('x') };
     for (let number = 0; number < 5_000; number += 1) api.store.rows.set(`k${number}`, row);
     const response = await fetch(`${origin}/v1/export?prefix=k`);

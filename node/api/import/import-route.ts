@@ -44,11 +44,13 @@ export function addImportRoute(app: Express, { service, gate }: ImportServices):
       const body = place.pieces(gate === null ? request : throttled(request, gate, visit));
       json(response, formatResult(await file.run(body), options));
     } catch (error) {
-      if (error instanceof GaveWay)
-        return sendError(
+      if (error instanceof GaveWay) {
+        sendError(
           response,
           file.failure('import-interrupted', 'The upload was too slow, and others were waiting'),
         );
+        return;
+      }
       // Many clients read the response only after they have sent the whole body.
       await discardBody(request);
       if (error instanceof ImportError) sendError(response, error);

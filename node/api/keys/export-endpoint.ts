@@ -84,7 +84,7 @@ class ExportStream implements ReplySource {
   private failingSince = Infinity;
   private isWritable = true;
 
-  /** @param page - The page to write next; null while one is being read. */
+  /** @param page - The page to write next; null until it has been read. */
   constructor(
     private readonly clock: Clock,
     private page: ExportPage | null,
@@ -123,7 +123,8 @@ class ExportStream implements ReplySource {
     if (page.type === 'found') {
       this.failingSince = Infinity;
       this.page = page;
-      return this.writePage();
+      this.writePage();
+      return;
     }
     const now = this.clock.now();
     this.failingSince = Math.min(this.failingSince, now);

@@ -124,10 +124,10 @@ export class ImportFile {
     const progress = isPrefix
       ? `The first ${stored} rows were stored (lines 1 to ${this.processedLine}).`
       : `${stored} rows from lines 1 to ${this.startedLine} were stored.`;
-    const doubt = uncertain === 0 ? '' : ` ${uncertain} more may have been stored.`;
+    const possibly = uncertain === 0 ? '' : ` ${uncertain} more may have been stored.`;
     // Other codes promise that nothing was applied.
     const reported = code === 'import-interrupted' ? code : 'import-refused';
-    return new ImportError(reported, `${problem}. ${progress}${doubt}`, 'unknown');
+    return new ImportError(reported, `${problem}. ${progress}${possibly}`, 'unknown');
   }
 
   private async addLine(bytes: Buffer): Promise<void> {
@@ -137,7 +137,10 @@ export class ImportFile {
     if (text === '') return;
     if (this.isComplete) throw this.invalidLine('data follows the trailer');
     const fields = this.parseObject(text);
-    if ('end' in fields) return this.acceptTrailer(fields);
+    if ('end' in fields) {
+      this.acceptTrailer(fields);
+      return;
+    }
     this.authorize(this.parseRow(fields, line));
     if (this.chunkBytes + bytes.length > thresholds.importChunkBytes) await this.storeChunk();
     this.rows += 1;

@@ -50,7 +50,7 @@ export function parseImportRow(fields: Fields, where: string, limits: Limits, wa
   const expiresAtMs = parseTimestamp(fields, 'expiresAt', where);
   const { expiry } = put;
   if (expiry?.type === 'keep') throw malformedBody(where, 'expiresAt and "ttl":"keep" exclude each other');
-  // Of a dependent key, `expiresAt` is the owner's. Of `ttl` and `expiresAt`, the earlier applies.
+  // A dependent key has its owner's `expiresAt`. If a row also has `ttl`, the earlier expiry applies.
   if (expiry !== null && (expiry.type !== 'ttl' || wallMs + expiry.ttlMs < expiresAtMs))
     return { ...permanent, write: put, expiresAtMs };
   if (expiresAtMs - wallMs > ttlSecondsMax * 1_000)

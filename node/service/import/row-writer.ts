@@ -133,7 +133,10 @@ export class RowWriter {
     const read = (index: number, found: ReadOutcome) => {
       const pending = live[index];
       if (pending?.row.write.type !== 'put') return;
-      if (found.type === 'notApplied') return fail(attempt, pending, found.detail);
+      if (found.type === 'notApplied') {
+        fail(attempt, pending, found.detail);
+        return;
+      }
       const { outcome, write } = compare(pending.row.write, found, existing);
       if (write !== null && !isDryRun) planned.push({ pending, write, outcome });
       else this.count(pending.row, outcome === 'equal' ? (pending.uncertain ?? outcome) : outcome);

@@ -174,7 +174,7 @@ describe('dependent keys', () => {
 describe('importKeys', () => {
   it('sends no row with an absolute expiry time to a worker that would ignore it', async () => {
     // Release 0.2.0 rejects unknown parameters, but ignores unknown fields.
-    const earlier: Fetch = (url, init) => fetch(url.replace('missingOwner', 'unknown'), init as RequestInit);
+    const earlier: Fetch = (url, init) => fetch(url.replace('missingOwner', 'unknown'), init);
     const load = (row: object) => importKeys(client(earlier), [fileOf([row])], { partial: true });
     const rejected = load({ key: 'a', value: '', expiresAt: inSeconds(600) });
     await expect(rejected).rejects.toMatchObject({ name: 'UnsupportedError', applied: 'nothing' });
@@ -184,7 +184,7 @@ describe('importKeys', () => {
   it('does not apply a row twice when it retries a request', async () => {
     let isFirst = true;
     const lossy: Fetch = async (url, init) => {
-      const response = await fetch(url, init as RequestInit);
+      const response = await fetch(url, init);
       if (!isFirst || !url.includes('/v1/import')) return response;
       isFirst = false;
       for (const key of ['a', 'b']) await client().put(key, 'newer');
