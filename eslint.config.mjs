@@ -90,7 +90,7 @@ export default defineConfig(
   { files: ['examples/**/*.ts'], rules: { 'max-lines': ['error', { max: 60 }] } },
   {
     // A job that fails is told to a person where the program names nobody else.
-    files: ['client/queue.ts'],
+    files: ['client/work.ts'],
     rules: { 'no-console': 'off' },
   },
   {

@@ -25,7 +25,7 @@ export default {
       ignoreDependencies: ['@changesets/config', 'axe-core', 'jest', 'prettier'],
       ignoreUnresolved: ['./compiled/index.js'],
     },
-    cli: { entry: ['main.ts'] },
+    cli: { entry: ['main.ts', 'watchdog-program.ts'] },
     client: { entry: ['testing.ts'] },
   },
   // Tests and benchmarks run system programs, which are not npm packages.

@@ -1,59 +1,162 @@
-/** Runs the command that a person gave behind `--`, as if it had been typed itself. */
+/** Runs a command as a child process, and ensures that none of its processes outlives its lock or claim. */
 import { spawn } from 'node:child_process';
+import { randomUUID } from 'node:crypto';
+import { once } from 'node:events';
+import { closeSync, openSync } from 'node:fs';
 import { constants } from 'node:os';
+import { isatty } from 'node:tty';
+import { lookEveryMs, safetyMarginMs } from '../client/holding.js';
+import { CommandProcesses } from './command-processes.js';
 import { UsageError } from './exit-codes.js';
 import { say } from './output.js';
+import { instructWatchdog, maxGraceMs, monotonicMs } from './watchdog.js';
 
-interface Surroundings {
+/** The lock or job claim under which a command runs. */
+interface Lease {
+  /** Aborts when the lease is lost or about to expire. */
+  signal: AbortSignal;
+  /** Returns the milliseconds until `signal` aborts, unless the lease is renewed. */
+  remainingMs: () => number;
+  ttlMs: number;
+}
+
+interface CommandOptions {
+  /** Variables to add to the command's environment. */
   environment: Record<string, string>;
-  /** Ends it, gently at first. */
-  signal?: AbortSignal;
-  /** What it reads from stdin; without it, what this program would. */
+  lease?: Lease;
+  /** The command's standard input. By default it inherits the CLI's. */
   input?: Uint8Array;
 }
 
-const graceMs = 2_000;
-const passedOn = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
-
 export interface CommandEnd {
-  /** 128 and the number of the signal if one ended it, as in a shell. */
+  /** The exit code, or 128 plus the signal number if a signal terminated the command. */
   code: number;
-  /** What this program was told meanwhile, and has passed on. */
+  /** The signal that the CLI received while the command was running, if any. */
   told: NodeJS.Signals | undefined;
 }
 
-export function runCommand(
+/** Any other terminating signal ends the CLI, and the watchdog then stops the command. */
+const forwardedSignals = ['SIGINT', 'SIGTERM', 'SIGHUP', 'SIGQUIT', 'SIGUSR2', 'SIGALRM'] as const;
+/** Time between SIGTERM and SIGKILL for processes that are left after the command has exited. */
+const leftoverGraceMs = 5_000;
+/** Lists the IDs of all enclosing interactive commands, because `kvorum lock` can be nested. */
+const markerVariable = '_KVORUM_COMMAND_IDS';
+
+/**
+ * Runs a command, and resolves when it and all processes that it started have exited.
+ *
+ * @throws {@link UsageError} if the command cannot be started.
+ */
+export async function runCommand(
   [program = '', ...words]: readonly string[],
-  { environment, signal, input }: Surroundings,
+  { environment, lease, input }: CommandOptions,
 ): Promise<CommandEnd> {
-  const child = spawn(program, words, {
-    stdio: [input === undefined ? 'inherit' : 'pipe', 'inherit', 'inherit'],
-    env: { ...process.env, ...environment },
-  });
-  // It may end without reading it.
-  child.stdin?.on('error', () => undefined).end(input);
-  let timer: NodeJS.Timeout | undefined;
-  const stop = () => {
-    say(`${(signal?.reason as Error).message}: ending the command`);
-    child.kill('SIGTERM');
-    timer = setTimeout(() => child.kill('SIGKILL'), graceMs);
-  };
-  // A terminal sends Ctrl-C to both; whoever else means this program means the command.
+  lease?.signal.throwIfAborted();
+  const marker = isInteractive() ? randomUUID() : null;
+  const markers =
+    marker === null ? {} : { [markerVariable]: `${process.env[markerVariable] ?? ''}${marker},` };
+  // Start the watchdog first, so that the command is never unsupervised while a process is being created.
+  instructWatchdog(null);
+  let supervisor: Supervisor | undefined;
   let told: NodeJS.Signals | undefined;
-  const pass = (name: NodeJS.Signals) => {
+  const forward = (name: NodeJS.Signals) => {
     told = name;
-    if (name !== 'SIGINT' || !process.stdin.isTTY) child.kill(name);
+    // The terminal has already sent Ctrl-C to the whole foreground process group.
+    if (name !== 'SIGINT' || marker === null || !isatty(0)) supervisor?.processes.signal(name);
   };
-  for (const name of passedOn) process.on(name, pass);
-  signal?.addEventListener('abort', stop);
-  return new Promise<CommandEnd>((resolve, reject) => {
-    child.once('error', (error) => reject(new UsageError(`${program} cannot be run: ${error.message}`)));
-    child.once('close', (code, name) =>
-      resolve({ code: code ?? 128 + constants.signals[name ?? 'SIGKILL'], told }),
-    );
-  }).finally(() => {
-    clearTimeout(timer);
-    signal?.removeEventListener('abort', stop);
-    for (const name of passedOn) process.off(name, pass);
-  });
+  for (const name of forwardedSignals) process.on(name, forward);
+  try {
+    const child = spawn(program, words, {
+      stdio: [input === undefined ? 'inherit' : 'pipe', 'inherit', 'inherit'],
+      env: { ...process.env, ...environment, ...markers },
+      detached: marker === null,
+    });
+    if (child.pid === undefined) {
+      const [error] = (await once(child, 'error')) as [Error];
+      throw new UsageError(`${program} cannot be run: ${error.message}`);
+    }
+    const processes = new CommandProcesses({ pid: child.pid, marker, parentPid: process.pid });
+    supervisor = new Supervisor(processes, lease);
+    // The command may exit without reading its input.
+    child.stdin?.on('error', () => undefined).end(input);
+    const [code, name] = (await once(child, 'exit')) as [number | null, NodeJS.Signals | null];
+    child.stdin?.destroy();
+    await supervisor.finish();
+    return { code: code ?? 128 + constants.signals[name ?? 'SIGKILL'], told };
+  } finally {
+    for (const name of forwardedSignals) process.off(name, forward);
+  }
+}
+
+/** Returns whether the command may need the controlling terminal, for example to prompt for a password. */
+function isInteractive(): boolean {
+  if (process.platform === 'win32') return true;
+  if (![0, 1, 2].some((descriptor) => isatty(descriptor))) return false;
+  try {
+    closeSync(openSync('/dev/tty', 'r'));
+    return true;
+  } catch {
+    return false;
+  }
+}
+
+/** Stops a command's processes when its lease ends, and keeps the watchdog's deadlines up to date. */
+class Supervisor {
+  private readonly graceMs: number;
+  private killAt = Infinity;
+  private stopping: Promise<number[]> | undefined;
+  private timer: NodeJS.Timeout | undefined;
+
+  constructor(
+    readonly processes: CommandProcesses,
+    private readonly lease: Lease | undefined,
+  ) {
+    // The other half of the safety margin remains for clock drift and late timers.
+    this.graceMs = Math.min(maxGraceMs, safetyMarginMs(lease?.ttlMs ?? Infinity) / 2);
+    lease?.signal.addEventListener('abort', this.onLeaseLost);
+    this.updateWatchdog();
+  }
+
+  /** Stops the processes that are left after the command has exited, and waits for them. */
+  async finish(): Promise<void> {
+    if (this.processes.isRunning()) this.stop(leftoverGraceMs);
+    const survivors = (await this.stopping) ?? [];
+    if (survivors.length > 0) say(`cannot stop these processes of the command: ${survivors.join(', ')}`);
+    clearTimeout(this.timer);
+    this.lease?.signal.removeEventListener('abort', this.onLeaseLost);
+    instructWatchdog(null);
+  }
+
+  private readonly onLeaseLost = (): void => {
+    this.stop(this.graceMs);
+    say(`${(this.lease?.signal.reason as Error).message}: stopping the command`);
+  };
+
+  /** Sends SIGTERM now and SIGKILL after `graceMs`. A later call can only shorten the grace period. */
+  private stop(graceMs: number): void {
+    this.killAt = Math.min(this.killAt, monotonicMs() + graceMs);
+    if (this.stopping === undefined) {
+      this.processes.signal('SIGTERM');
+      this.stopping = this.processes.reap(() => monotonicMs() >= this.killAt);
+    }
+    this.updateWatchdog();
+  }
+
+  private updateWatchdog(): void {
+    const { lease, graceMs } = this;
+    const remainingMs = lease === undefined || lease.signal.aborted ? Infinity : lease.remainingMs();
+    const lostAt = monotonicMs() + remainingMs;
+    // The watchdog's SIGTERM is slightly late, so that a responsive CLI acts first and only one is sent.
+    const terminateAt = finiteOrNull(lostAt + graceMs / 4);
+    const killAt = finiteOrNull(Math.min(this.killAt, lostAt + graceMs));
+    const isTerminated = this.stopping !== undefined;
+    instructWatchdog({ command: this.processes.identity, terminateAt, killAt, isTerminated });
+    clearTimeout(this.timer);
+    if (lease === undefined || remainingMs === Infinity) return;
+    this.timer = setTimeout(() => this.updateWatchdog(), Math.min(lookEveryMs(lease.ttlMs), remainingMs));
+  }
+}
+
+function finiteOrNull(time: number): number | null {
+  return Number.isFinite(time) ? time : null;
 }

@@ -18,7 +18,7 @@ export const exitCodes = {
   no: {
     code: 1,
     meaning:
-      'no: the key is absent, the condition does not hold, the lock is taken, the file is not whole, or keys cannot be used',
+      'no: the key is absent, the condition does not hold, the lock is taken, jobs failed, the file is not whole, or keys cannot be used',
   },
   usage: { code: 2, meaning: 'the command is wrong: it would fail again' },
   notApplied: { code: 3, meaning: 'no store was reached, or it cannot do it now: nothing was applied' },

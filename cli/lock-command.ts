@@ -21,7 +21,11 @@ export async function lock(key: string, command: readonly string[], options: Loc
   const { code } = await withLock(
     storeOf(options),
     argumentText(key),
-    ({ signal, token }) => runCommand(command, { environment: { KVORUM_LOCK_TOKEN: token }, signal }),
+    ({ signal, token, remainingMs }) =>
+      runCommand(command, {
+        environment: { KVORUM_LOCK_TOKEN: token },
+        lease: { signal, remainingMs, ttlMs: options.ttl },
+      }),
     settings,
   );
   return code;

@@ -15,8 +15,6 @@ import type { IncrOptions, LsOptions } from './many-keys-commands.js';
 import type { Run } from './program.js';
 import { restoreKeys } from './restore-command.js';
 import type { RestoreKeysOptions } from './restore-command.js';
-import { append, work } from './queue-commands.js';
-import type { AppendCommandOptions, WorkCommandOptions } from './queue-commands.js';
 import type { StoreOptions } from './store-options.js';
 import { watch } from './watch-command.js';
 import type { WatchCommandOptions } from './watch-command.js';
@@ -28,8 +26,6 @@ const archiveText = 'where backups go: what the store has forgotten is read ther
 const storeText = 'the cluster or timeline, if the backup target has several';
 const partialText = 'take rows without the last line of an export';
 const ttlUsualMs = 15_000;
-const claimUsualMs = 30_000;
-const queueText = 'what the jobs begin with; it has a {tag}, as in {jobs}/';
 
 export function addListCommands(program: Command, run: Run): void {
   program
@@ -210,33 +206,4 @@ function wholeNumber(text: string): number {
   const number = /^-?\d+$/.test(text) ? Number(text) : NaN;
   if (Number.isSafeInteger(number)) return number;
   throw new InvalidArgumentError('It is no whole number.');
-}
-
-export function addQueueCommands(program: Command, run: Run, timeOf: (text: string) => number): void {
-  program
-    .command('append')
-    .description('put a job behind the others of its queue, and write its key to stdout')
-    .argument('<QUEUE>', queueText)
-    .argument('[VALUE]', 'the job itself, - for stdin, or @FILE; without it what is piped in')
-    .option('--type <TYPE>', 'media type to keep with the job (default: text for VALUE, else bytes)')
-    .action((queue: string, value: string | undefined, _options, command: Command) =>
-      run(true, () => append(queue, value, command.optsWithGlobals<AppendCommandOptions>())),
-    );
-  program
-    .command('work')
-    .description('run a command for each job of a queue, the oldest first')
-    .argument('<QUEUE>', queueText)
-    .argument(
-      '<COMMAND...>',
-      'behind --: it reads the job from stdin, and finds KVORUM_KEY and KVORUM_VERSION',
-    )
-    .addOption(
-      new Option('--ttl <TIME>', 'when others get a job if this machine dies')
-        .argParser(timeOf)
-        .default(claimUsualMs, '30s'),
-    )
-    .option('--until-empty', 'end when there is no job that nobody does')
-    .action((queue: string, words: string[], _options, command: Command) =>
-      run(true, () => work(queue, words, command.optsWithGlobals<WorkCommandOptions>())),
-    );
 }

@@ -14,10 +14,10 @@ import {
   addHistoryCommands,
   addListCommands,
   addNumberCommands,
-  addQueueCommands,
   addWaitingCommands,
 } from './more-commands.js';
 import { writeData } from './output.js';
+import { addQueueCommands } from './queue-commands.js';
 import type { StoreOptions } from './store-options.js';
 import { makeToken, whoAmI } from './token-command.js';
 import { ui } from './ui-command.js';

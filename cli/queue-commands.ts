@@ -1,85 +1,195 @@
-/** `append` and `work`: the jobs of a queue. */
-import { append as appendTo, KvorumError, UnknownOutcomeError, work as workOn } from '../client/index.js';
-import type { Job } from '../client/index.js';
+/** The queue commands: `append`, `work`, `dead-letters` and `redrive`. */
+import { InvalidArgumentError, Option } from 'commander';
+import type { Command } from 'commander';
+import * as client from '../client/index.js';
 import { runCommand } from './child-command.js';
 import { UsageError } from './exit-codes.js';
 import type { Ending } from './exit-codes.js';
-import { checkType, writing } from './key-commands.js';
+import { checkType, jsonOf, writing } from './key-commands.js';
 import { say, writeData, writeJson } from './output.js';
+import type { Run } from './program.js';
 import { storeOf } from './store-options.js';
 import type { StoreOptions } from './store-options.js';
 import { argumentText, readValue } from './value-source.js';
 
-export interface AppendCommandOptions extends StoreOptions {
+interface AppendOptions extends StoreOptions {
   type?: string;
+  /** In milliseconds. */
+  delay?: number;
 }
 
-export interface WorkCommandOptions extends StoreOptions {
-  /** In milliseconds. */
+/** All times are in milliseconds. */
+interface WorkOptions extends StoreOptions {
   ttl: number;
+  maxAttempts?: number;
+  retryAfter?: number;
+  maxRetryAfter?: number;
   untilEmpty?: true;
 }
 
-export async function append(
-  queue: string,
-  source: string | undefined,
-  options: AppendCommandOptions,
-): Promise<Ending> {
+const defaultClaimMs = 30_000;
+const queueText = 'key prefix of the queue; must contain a {tag}, as in {jobs}/';
+
+/** Registers the queue commands. `timeOf` parses a duration into milliseconds. */
+export function addQueueCommands(program: Command, run: Run, timeOf: (text: string) => number): void {
+  program
+    .command('append')
+    .description('add a job to the end of a queue, and print its key')
+    .argument('<QUEUE>', queueText)
+    .argument('[VALUE]', 'the job, - for stdin, or @FILE (default: stdin)')
+    .option('--type <TYPE>', 'media type to store with the job (default: text for VALUE, else bytes)')
+    .option('--delay <TIME>', 'time before the job can be claimed, such as 10m', timeOf)
+    .action((queue: string, value: string | undefined, _options, command: Command) =>
+      run(true, () => append(queue, value, command.optsWithGlobals<AppendOptions>())),
+    );
+  program
+    .command('work')
+    .description('run a command for each job of a queue, oldest first')
+    .argument('<QUEUE>', queueText)
+    .argument(
+      '<COMMAND...>',
+      'after --; gets the job on stdin, KVORUM_KEY, KVORUM_VERSION and KVORUM_ATTEMPT',
+    )
+    .addOption(
+      new Option('--ttl <TIME>', 'time until a job is delivered again if this host dies')
+        .argParser(timeOf)
+        .default(defaultClaimMs, '30s'),
+    )
+    .option(
+      '--max-attempts <N>',
+      'attempts before a job is dead-lettered; 0 for no limit (default: 5)',
+      countOf,
+    )
+    .option('--retry-after <TIME>', 'delay before the first retry; doubles each time (default: 1s)', timeOf)
+    .option('--max-retry-after <TIME>', 'maximum delay before a retry (default: 15m)', timeOf)
+    .option('--until-empty', 'exit when no jobs are left; the exit code is 1 if jobs failed')
+    .action((queue: string, words: string[], _options, command: Command) =>
+      run(true, () => work(queue, words, command.optsWithGlobals<WorkOptions>())),
+    );
+  program
+    .command('dead-letters')
+    .description('list the keys of the jobs that have used up their attempts; -o json adds their values')
+    .argument('<QUEUE>', queueText)
+    .action((queue: string, _options, command: Command) =>
+      run(false, () => listDeadLetters(queue, command.optsWithGlobals<StoreOptions>())),
+    );
+  program
+    .command('redrive')
+    .description('move dead-lettered jobs back to their queue')
+    .argument('<QUEUE>', queueText)
+    .argument('[KEY]', 'one key from `dead-letters` (default: all)')
+    .action((queue: string, key: string | undefined, _options, command: Command) =>
+      run(true, () => redrive(queue, key, command.optsWithGlobals<StoreOptions>())),
+    );
+}
+
+function countOf(text: string): number {
+  if (/^\d{1,6}$/.test(text)) return Number(text);
+  throw new InvalidArgumentError('Expected an integer from 0 to 999999.');
+}
+
+function seconds(ms: number | undefined): number | undefined {
+  return ms === undefined ? undefined : ms / 1_000;
+}
+
+async function append(queue: string, source: string | undefined, options: AppendOptions): Promise<Ending> {
   checkType(options.type);
   const checked = argumentText(queue);
   const { bytes, contentType } = await readValue(source);
   const store = storeOf(options, options.type ?? contentType);
-  const receipt = await writing(() => appendTo(store, checked, bytes));
+  const receipt = await writing(() =>
+    client.append(store, checked, bytes, { delay: seconds(options.delay) }),
+  );
   if (options.output === 'json') await writeJson(receipt);
   else await writeData(`${receipt.key}\n`);
   return 'done';
 }
 
 /**
- * Ends by a signal, which the command gets too. With `--until-empty` also where the queue is empty, and where
- * the store is out of reach: else it waits for that too.
+ * Runs until the CLI receives a signal, which is forwarded to the command. With `--until-empty`, it also
+ * exits when the queue is empty or the cluster is unreachable.
  */
-export async function work(
-  queue: string,
-  command: readonly string[],
-  options: WorkCommandOptions,
-): Promise<Ending> {
-  const ending = new AbortController();
+async function work(queue: string, command: readonly string[], options: WorkOptions): Promise<Ending> {
+  const store = storeOf(options);
+  const stopping = new AbortController();
   let told: NodeJS.Signals | undefined;
-  let failure: Error | undefined;
-  let done = 0;
-  const perform = async ({ key, value, version, signal }: Job<Uint8Array>) => {
-    const environment = { KVORUM_KEY: key, KVORUM_VERSION: version };
-    const end = await runCommand(command, { environment, signal, input: value });
+  let fatal: Error | undefined;
+  let started = 0;
+  /** Jobs whose latest attempt in this process has failed. */
+  const failed = new Set<string>();
+  /** Stops the loop and returns a job that has not had a fair attempt. */
+  const stopWithout = async (job: client.Job<Uint8Array>) => {
+    stopping.abort();
+    await client.release(store, job, { cancel: true });
+  };
+  const perform = async (job: client.Job<Uint8Array>) => {
+    const { key, value, version, attempt, signal, remainingMs } = job;
+    const environment = { KVORUM_KEY: key, KVORUM_VERSION: version, KVORUM_ATTEMPT: String(attempt) };
+    const lease = { signal, remainingMs, ttlMs: options.ttl };
+    const end = await runCommand(command, { environment, lease, input: value }).catch((error: unknown) => {
+      if (!(error instanceof UsageError)) throw error;
+      fatal = error;
+    });
+    if (end === undefined) return stopWithout(job);
+    started += 1;
     told = end.told;
-    if (told !== undefined) ending.abort();
-    if (end.code !== 0) throw new Error(`${command[0]} ended with ${end.code}`);
-    done += 1;
+    if (told !== undefined && end.code !== 0) return stopWithout(job);
+    if (told !== undefined) stopping.abort();
+    if (end.code !== 0) throw new Error(`${command[0]} exited with code ${end.code}`);
+    failed.delete(key);
   };
-  const onError = (error: unknown, job: { key: string } | undefined) => {
-    const isOutOfReach = job === undefined && options.untilEmpty === true;
-    if (error instanceof UsageError) failure = error;
-    else if (isOutOfReach) failure = done === 0 ? (error as Error) : inPart(error as Error, done);
-    if (failure !== undefined) {
-      ending.abort();
-      return;
-    }
+  const onError = (error: unknown, job: client.FailedJob<Uint8Array> | undefined) => {
     const { message } = error as Error;
-    say(job === undefined ? message : `${message}: ${job.key} is free again in a moment`);
+    if (job !== undefined) {
+      if (options.untilEmpty === true) failed.add(job.key);
+      const next = job.deadLettered ? '; moved to the dead-letter queue' : '';
+      say(`job ${job.key} failed in attempt ${job.attempt}: ${message}${next}`);
+    } else if (options.untilEmpty === true) {
+      fatal = started === 0 ? (error as Error) : partlyDone(error as Error);
+      stopping.abort();
+    } else say(message);
   };
-  await workOn(storeOf(options), argumentText(queue), perform, {
-    ttl: options.ttl / 1_000,
+  await client.work(store, argumentText(queue), perform, {
+    ttl: seconds(options.ttl),
+    maxAttempts: options.maxAttempts,
+    retryAfter: seconds(options.retryAfter),
+    maxRetryAfter: seconds(options.maxRetryAfter),
     untilEmpty: options.untilEmpty,
-    signal: ending.signal,
+    signal: stopping.signal,
     onError,
   });
-  if (failure !== undefined) throw failure;
+  if (fatal !== undefined) throw fatal;
   if (told !== undefined) process.kill(process.pid, told);
+  if (failed.size === 0) return 'done';
+  say(`${failed.size} job(s) failed; list dead-lettered jobs with: kvorum dead-letters '${queue}'`);
+  return 'no';
+}
+
+function partlyDone(cause: Error): client.UnknownOutcomeError {
+  const code = cause instanceof client.KvorumError ? cause.code : 'no-answer';
+  const message = `Some jobs were processed, and others may be left. ${cause.message}`;
+  return new client.UnknownOutcomeError(message, { code, applied: 'unknown', cause });
+}
+
+async function listDeadLetters(queue: string, options: StoreOptions): Promise<Ending> {
+  const store = storeOf(options);
+  for await (const { key, originalKey } of client.deadLetters(store, argumentText(queue))) {
+    if (options.output !== 'json') {
+      await writeData(`${key}\n`);
+      continue;
+    }
+    const entry = await store.get(key);
+    if (entry !== undefined) await writeJson({ ...jsonOf(entry), originalKey });
+  }
   return 'done';
 }
 
-function inPart(cause: Error, done: number): UnknownOutcomeError {
-  const code = cause instanceof KvorumError ? cause.code : 'no-answer';
-  const message = `${done} jobs are done, and others may be left. ${cause.message}`;
-  return new UnknownOutcomeError(message, { code, applied: 'unknown', cause });
+async function redrive(queue: string, key: string | undefined, options: StoreOptions): Promise<Ending> {
+  const only = key === undefined ? undefined : argumentText(key);
+  const result = await client.redrive(storeOf(options), argumentText(queue), { key: only });
+  if (options.output === 'json') await writeJson(result);
+  else say(`moved ${result.redriven} job(s) back to ${queue}`);
+  for (const skipped of result.skipped) say(`cannot redrive ${skipped}: its original key is in use`);
+  const isAbsent = key !== undefined && result.redriven === 0;
+  return result.skipped.length > 0 || isAbsent ? 'no' : 'done';
 }

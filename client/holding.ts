@@ -25,6 +25,11 @@ const againMs = 250;
 const looksPerTtl = 10;
 const lookMsMax = 1_000;
 
+/** Returns the time between the moment a holder considers its lock lost and the earliest possible expiry. */
+export function safetyMarginMs(ttlMs: number): number {
+  return (1 - heldPart) * ttlMs;
+}
+
 export function heldSince(since: Clocks, ttlMs: number): Holding {
   return { ttlMs, since, renewAtMs: since.steadyMs + ttlMs / renewalsPerTtl };
 }

@@ -18,6 +18,8 @@ export { connect } from './connect.js';
 export type { ConnectOptions } from './connect.js';
 export { increment } from './counter.js';
 export type { IncrementOptions } from './counter.js';
+export { deadLetters, redrive } from './dead-letters.js';
+export type { DeadLetter, Redriven, RedriveOptions } from './dead-letters.js';
 export { deleteKeys } from './delete-keys.js';
 export type { DeleteKeysOptions } from './delete-keys.js';
 export {
@@ -50,8 +52,15 @@ export { withLock } from './lock.js';
 export type { Lock, LockOptions } from './lock.js';
 export { mirror } from './mirror.js';
 export type { Mirror, MirrorOptions } from './mirror.js';
-export { append, claim, work } from './queue.js';
-export type { ClaimOptions, Job, WorkOptions } from './queue.js';
+export { append, claim, release } from './queue.js';
+export type {
+  AppendOptions,
+  ClaimedJob,
+  ClaimOptions,
+  Released,
+  ReleaseOptions,
+  RetryOptions,
+} from './queue.js';
 export { renew } from './renewal.js';
 export type { RenewOptions } from './renewal.js';
 export type { StandardSchema } from './standard-schema.js';
@@ -63,3 +72,5 @@ export { verifyExport } from './verify-export.js';
 export type { Difference, VerifyOptions, VerifyResult } from './verify-export.js';
 export { watch, watchKeys } from './watch.js';
 export type { Change, KeyChange, Watch, WatchKeysOptions, WatchOptions } from './watch.js';
+export { work } from './work.js';
+export type { FailedJob, Job, WorkOptions } from './work.js';

@@ -58,6 +58,7 @@ export async function whileHeld<Result>(
       return ending.signal;
     },
     token,
+    remainingMs: () => leftMs(state.holding, clocksNow()),
   };
   try {
     lock.signal.throwIfAborted();

@@ -38,6 +38,8 @@ export interface Lock {
   readonly signal: AbortSignal;
   /** The version of the key: each holder's is greater than that of the one before. */
   readonly token: string;
+  /** Returns the milliseconds until `signal` aborts, unless a renewal succeeds first. */
+  readonly remainingMs: () => number;
 }
 
 const ttlUsual = 15;

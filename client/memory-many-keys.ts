@@ -5,7 +5,7 @@ import { answerOf, bytesOf, keyProblem, numberIn, problem, shown } from './memor
 import type { Addition, MemoryAnswer } from './memory-answer.js';
 import { exportRows, importRows } from './memory-export.js';
 import { listVersions } from './memory-history.js';
-import { claimJob, jobKey } from './memory-queue.js';
+import { claimJob, isValidDelay, redriveJob, storeJob } from './memory-queue.js';
 import type { MemoryChange, MemoryRow, MemoryTable } from './memory-table.js';
 import { canOwn, expiryAfter, expiryProblem, extend, unmetCondition } from './memory-write.js';
 import type { MemoryWrite } from './memory-write.js';
@@ -20,6 +20,7 @@ interface Operation extends Partial<Addition>, MemoryWrite {
   value?: string;
   base64?: string;
   type?: string;
+  delay?: number;
 }
 
 interface Condition {
@@ -41,6 +42,7 @@ export const manyKeys: Record<string, Answering | undefined> = {
   '/v1/history': listVersions,
   '/v1/import': importRows,
   '/v1/keys': listKeys,
+  '/v1/redrive': redriveJob,
   '/v1/txn': transact,
   '/v1/watch': waitForChanges,
 };
@@ -131,6 +133,8 @@ function transact(table: MemoryTable, _parameters: URLSearchParams, { body = '' 
   if (new Set(keys).size > 1 && (tags.size > 1 || tags.has(undefined))) {
     return problem(409, 'different-tags', 'All keys need the same {tag}.');
   }
+  if (!operations.every(({ delay = 0 }) => isValidDelay(delay)))
+    return problem(400, 'malformed-body', 'Invalid delay.');
   const isMet = conditions.every(({ key, version }) => table.get(key)?.version === version);
   if (!isMet || !operations.every((operation) => isWritable(table, operation, operations))) {
     return problem(412, 'precondition-failed', 'A condition is not met.');
@@ -153,7 +157,7 @@ function transact(table: MemoryTable, _parameters: URLSearchParams, { body = '' 
     const { op, key } = operation;
     if (op === 'delete') table.delete(key, version);
     else if (op === 'put') table.put(key, rowOf(operation, version, table.get(key)));
-    else if (op === 'append') table.put(jobKey(table, key, version), rowOf(operation, version));
+    else if (op === 'append') storeJob(table, key, rowOf(operation, version), operation.delay ?? 0);
     else table.put(key, rowOf({ ...operation, value: String(sums.next().value) }, version, table.get(key)));
   }
   return answerOf({ version, numbers, rows });

@@ -1,45 +1,72 @@
-/** Queues of the store in memory: a job is held by its row, and has another version with each claim. */
+/** Queue operations of the in-memory store. The delivery state of a job is part of its row. */
 import type { FetchInit } from './fetch.js';
 import { answerOf, bytesOf, problem, shown } from './memory-answer.js';
 import type { MemoryAnswer } from './memory-answer.js';
-import type { MemoryTable } from './memory-table.js';
+import type { MemoryRow, MemoryTable } from './memory-table.js';
+import { isJobOf, originalJobKey } from './queue-keys.js';
 
 const numberDigits = 16;
 const jobNumber = /^0\d{15}(?=\.|$)/;
 const claimSecondsMax = 86_400;
+const delaySecondsMax = 365 * 86_400;
 const tag = /\{[^}]+\}/;
 const none: MemoryAnswer = { status: 204 };
 
-/** Returns a unique key for a new job that sorts behind the queue's other jobs, including imported ones. */
-export function jobKey(table: MemoryTable, queue: string, version: string): string {
-  const [epoch = 0, seq = 0] = version.split('-').map(Number);
+/** Returns whether `seconds` is a valid delay for a new job. */
+export function isValidDelay(seconds: number): boolean {
+  return seconds >= 0 && seconds <= delaySecondsMax;
+}
+
+/** Stores a job under a unique key that sorts behind the queue's other jobs, and returns that key. */
+export function storeJob(table: MemoryTable, queue: string, row: MemoryRow, delaySeconds: number): string {
+  const [epoch = 0, seq = 0] = row.version.split('-').map(Number);
   const numbers = table.keys(queue).map((key) => jobNumber.exec(key.slice(queue.length))?.[0]);
   const number = Math.max(seq, Number(numbers.findLast((found) => found !== undefined) ?? 0) + 1);
   const suffix = epoch.toString(36) + (number === seq ? '' : `-${seq.toString(36)}`);
-  return `${queue}${String(number).padStart(numberDigits, '0')}.${suffix}`;
+  const key = `${queue}${String(number).padStart(numberDigits, '0')}.${suffix}`;
+  table.put(key, delaySeconds > 0 ? { ...row, heldUntil: performance.now() + 1_000 * delaySeconds } : row);
+  return key;
 }
 
 export function appendJob(
   table: MemoryTable,
   queue: string,
+  parameters: URLSearchParams,
   { headers, body = '' }: FetchInit,
 ): MemoryAnswer {
-  if (!tag.test(queue)) return problem(400, 'malformed-key', 'The name of a queue has a {tag}.');
+  if (!tag.test(queue)) return problem(400, 'malformed-key', 'The name of a queue must contain a {tag}.');
+  const delay = Number(parameters.get('delay'));
+  if (!isValidDelay(delay)) return outOfRange('delay', delaySecondsMax);
   const version = table.nextVersion();
-  const key = jobKey(table, queue, version);
-  const contentType = headers['Content-Type'] ?? '';
-  table.put(key, { value: bytesOf(body), contentType, version, endsAt: Infinity });
-  return { ...answerOf({ key, version }, version), status: 201 };
+  const row = { value: bytesOf(body), contentType: headers['Content-Type'] ?? '', version, endsAt: Infinity };
+  return { ...answerOf({ key: storeJob(table, queue, row, delay), version }, version), status: 201 };
 }
 
-/** Others get it after so many seconds. */
-export function releaseJob(table: MemoryTable, key: string, seconds: number): MemoryAnswer {
+/** @param mode - `backoff`, `cancel`, or a delay in seconds. */
+export function releaseJob(table: MemoryTable, key: string, mode: string): MemoryAnswer {
   const row = table.get(key);
-  if (row === undefined) return problem(412, 'precondition-failed', 'The job is not there any more.');
-  const { heldUntil: _, ...free } = row;
+  if (row === undefined) return problem(412, 'precondition-failed', 'The job does not exist.');
+  const { attempts = 0, delivery } = row;
+  const { retryAfter = 1, maxRetryAfter = 900 } = delivery ?? {};
+  const backoff = Math.min(maxRetryAfter, retryAfter * 2 ** Math.min(Math.max(attempts - 1, 0), 32));
+  const seconds = { backoff, cancel: 0 }[mode] ?? Number(mode);
+  if (!(seconds >= 0 && seconds <= claimSecondsMax)) return outOfRange('release', claimSecondsMax);
+  if (seconds === 0 && row.heldUntil === undefined)
+    return answerOf({ key, version: row.version }, row.version);
+  const isCanceled = mode === 'cancel' && delivery !== undefined;
+  const ended = isCanceled ? { ...row, attempts: attempts - 1, delivery: undefined } : row;
+  const receipt = table.endClaim(key, ended, seconds);
+  return answerOf(receipt.key === key ? receipt : { ...receipt, deadLettered: true }, receipt.version);
+}
+
+export function redriveJob(table: MemoryTable, parameters: URLSearchParams): MemoryAnswer {
+  const deadKey = parameters.get('key') ?? '';
+  const [key, row] = [originalJobKey(deadKey), table.get(deadKey)];
+  if (key === undefined) return problem(400, 'malformed-key', 'The key is not in a dead-letter queue.');
+  if (row === undefined) return problem(404, 'key-not-found', 'The dead-lettered job does not exist.');
+  if (table.get(key) !== undefined) return problem(412, 'precondition-failed', 'The original key is in use.');
   const version = table.nextVersion();
-  const held = seconds > 0 ? { heldUntil: performance.now() + 1_000 * seconds } : {};
-  table.put(key, { ...free, ...held, version });
+  table.move(deadKey, key, row, version);
   return answerOf({ key, version }, version);
 }
 
@@ -48,29 +75,42 @@ export async function claimJob(
   parameters: URLSearchParams,
   { signal }: FetchInit,
 ): Promise<MemoryAnswer> {
-  const [prefix = '', ttl = '30', wait = '0'] = ['prefix', 'ttl', 'wait'].map(
-    (name) => parameters.get(name) ?? undefined,
-  );
-  if (!tag.test(prefix)) return problem(400, 'malformed-query', 'The name of a queue has a {tag}.');
-  const seconds = Number(ttl);
-  if (!(seconds > 0 && seconds <= claimSecondsMax)) {
-    return problem(400, 'malformed-query', `ttl is a number of seconds up to ${claimSecondsMax}.`);
-  }
+  const queue = parameters.get('prefix') ?? '';
+  const number = (name: string, otherwise: number) => Number(parameters.get(name) ?? otherwise);
+  const [ttl, maxAttempts, retryAfter] = [
+    number('ttl', 30),
+    number('maxAttempts', 5),
+    number('retryAfter', 1),
+  ];
+  const maxRetryAfter = number('maxRetryAfter', Math.max(900, retryAfter));
+  if (!tag.test(queue)) return problem(400, 'malformed-query', 'The name of a queue must contain a {tag}.');
+  if (!(ttl > 0 && ttl <= claimSecondsMax)) return outOfRange('ttl', claimSecondsMax);
+  if (!(Number.isInteger(maxAttempts) && maxAttempts >= 0 && maxAttempts <= 1e6))
+    return outOfRange('maxAttempts', 1e6);
+  if (![retryAfter, maxRetryAfter].every((seconds) => seconds >= 0 && seconds <= claimSecondsMax))
+    return outOfRange('retryAfter and maxRetryAfter', claimSecondsMax);
+  const delivery = { queue, maxAttempts, retryAfter, maxRetryAfter };
   const begunAt = performance.now();
   for (;;) {
     const now = performance.now();
-    const key = table.keys(prefix).find((job) => table.get(job)?.heldUntil === undefined);
+    const key = table
+      .keys(queue)
+      .find((job) => isJobOf(queue, job) && table.get(job)?.heldUntil === undefined);
     const row = key === undefined || signal.aborted ? undefined : table.get(key);
     if (key !== undefined && row !== undefined) {
-      const version = table.nextVersion();
-      const claimed = { ...row, version, heldUntil: now + 1_000 * seconds };
+      const [version, attempt] = [table.nextVersion(), (row.attempts ?? 0) + 1];
+      const claimed = { ...row, version, heldUntil: now + 1_000 * ttl, attempts: attempt, delivery };
       table.put(key, claimed);
-      const answer = answerOf({ key, ...shown(claimed), heldFor: seconds }, version);
+      const answer = answerOf({ key, ...shown(claimed), heldFor: ttl, attempt }, version);
       const waited = String((now - begunAt) / 1_000);
       return { ...answer, headers: { ...answer.headers, 'kvorum-waited': waited } };
     }
-    const leftMs = begunAt + 1_000 * Number(wait) - now;
+    const leftMs = begunAt + 1_000 * number('wait', 0) - now;
     if (leftMs <= 0 || signal.aborted) return none;
     await table.changed(leftMs, signal);
   }
+}
+
+function outOfRange(name: string, max: number): MemoryAnswer {
+  return problem(400, 'malformed-query', `Invalid ${name}: expected a number up to ${max}.`);
 }

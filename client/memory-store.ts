@@ -37,8 +37,13 @@ export class MemoryStore {
     const earlier = this.answers.get(name);
     if (earlier !== undefined) return earlier;
     const answer = this.perform(url, init);
-    if (!(answer instanceof Promise) && answer.status < 300) this.remember(name, answer);
-    return answer;
+    const remembered = (done: MemoryAnswer) => {
+      // A claim that found no job has applied nothing.
+      const isEmptyClaim = answer instanceof Promise && done.status === 204;
+      if (done.status < 300 && !isEmptyClaim) this.remember(name, done);
+      return done;
+    };
+    return answer instanceof Promise ? answer.then(remembered) : remembered(answer);
   }
 
   private perform(url: URL, init: FetchInit): MemoryAnswer | Promise<MemoryAnswer> {
@@ -102,8 +107,8 @@ export class MemoryStore {
   private change(write: MemoryWrite, parameters: URLSearchParams, init: FetchInit): MemoryAnswer {
     const { key } = write;
     const row = this.table.get(key);
-    if (parameters.has('append')) return appendJob(this.table, key, init);
-    if (parameters.has('release')) return releaseJob(this.table, key, Number(parameters.get('release')));
+    if (parameters.has('append')) return appendJob(this.table, key, parameters, init);
+    if (parameters.has('release')) return releaseJob(this.table, key, parameters.get('release') ?? '');
     if (write.op === 'renew' && row !== undefined) {
       return answerOf({ key, version: row.version, ...extend(row, Number(write.ttl)) }, row.version);
     }

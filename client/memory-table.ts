@@ -1,4 +1,5 @@
 /** What the store in memory holds: rows in order, those that end, and all changes for whoever watches. */
+import { deadLetterSegment } from './queue-keys.js';
 
 export interface MemoryRow {
   value: Uint8Array<ArrayBuffer>;
@@ -6,8 +7,12 @@ export interface MemoryRow {
   version: string;
   /** By `performance.now()`. */
   endsAt: number;
-  /** Of a job: until then somebody has it. */
-  heldUntil?: number;
+  /** When the claim or delay of a job ends. */
+  heldUntil?: number | undefined;
+  /** Number of deliveries of a job. */
+  attempts?: number;
+  /** The parameters of the job's current claim. Times are in seconds. */
+  delivery?: { queue: string; maxAttempts: number; retryAfter: number; maxRetryAfter: number } | undefined;
   /** The key that it ends with. */
   owner?: string | undefined;
 }
@@ -48,6 +53,31 @@ export class MemoryTable {
   delete(key: string, version: string): void {
     this.endTied(key);
     if (this.rows.delete(key)) this.tell({ key, version });
+  }
+
+  /** Moves a job's value and expiry time to another key. */
+  move(from: string, to: string, { value, contentType, endsAt }: MemoryRow, version: string): void {
+    this.delete(from, version);
+    this.put(to, { value, contentType, endsAt, version });
+  }
+
+  /** Ends a claim or delay: dead-letters the job after its last attempt, and otherwise delays it. */
+  endClaim(key: string, row: MemoryRow, delaySeconds: number): { key: string; version: string } {
+    const { queue = '', maxAttempts = 0, maxRetryAfter = 0 } = row.delivery ?? {};
+    const version = this.nextVersion();
+    const isExhausted = maxAttempts > 0 && (row.attempts ?? 0) >= maxAttempts;
+    const isMovable = () =>
+      row.owner === undefined && ![...this.rows.values()].some(({ owner }) => owner === key);
+    if (isExhausted && isMovable()) {
+      const suffix = version.replace(/\d+/g, (part) => Number(part).toString(36));
+      const deadKey = `${queue}${deadLetterSegment}${key.slice(queue.length)}~${suffix}`;
+      this.move(key, deadKey, row, version);
+      return { key: deadKey, version };
+    }
+    const seconds = isExhausted ? maxRetryAfter : delaySeconds;
+    const heldUntil = seconds > 0 ? performance.now() + 1_000 * seconds : undefined;
+    this.put(key, { ...row, version, heldUntil, delivery: undefined });
+    return { key, version };
   }
 
   /** What is tied to a key ends before it. */
@@ -105,13 +135,14 @@ export class MemoryTable {
   /** Looked at whenever somebody asks, so that no timer keeps a program alive. */
   private end(): void {
     const now = performance.now();
-    for (const [key, { endsAt, heldUntil = Infinity, ...row }] of this.rows) {
+    for (const [key, row] of this.rows) {
+      const { endsAt, heldUntil = Infinity } = row;
       if (endsAt <= now) {
         this.endTied(key);
         this.rows.delete(key);
         this.tell({ key, version: this.nextVersion(), expired: true });
       } else if (heldUntil <= now) {
-        this.put(key, { ...row, endsAt, version: this.nextVersion() });
+        this.endClaim(key, row, 0);
       }
     }
   }

@@ -48,7 +48,7 @@ export function unmetCondition(
     ifMatch === undefined || (row !== undefined && (ifMatch === '*' || ifMatch === row.version));
   if (!matches || (ifAbsent === true && row !== undefined)) return 'The key does not meet the condition.';
   if (ttl === 'keep' && row === undefined) return 'ttl=keep requires an existing key.';
-  const isPermanent = row?.heldUntil === undefined && (row?.endsAt ?? Infinity) === Infinity;
+  const isPermanent = row?.delivery === undefined && (row?.endsAt ?? Infinity) === Infinity;
   return op === 'renew' && isPermanent ? 'The key has no TTL or claim that can be renewed.' : undefined;
 }
 
@@ -67,7 +67,8 @@ export function expiryAfter({ op, ttl, with: owner }: MemoryWrite, row: MemoryRo
 /** Extends the claim or TTL of a row, and returns the remaining seconds. It never shortens either. */
 export function extend(row: MemoryRow, seconds: number): { expiresIn: number } | { heldFor: number } {
   const now = performance.now();
-  const left = Math.max(seconds, ((row.heldUntil ?? row.endsAt) - now) / 1_000);
-  row[row.heldUntil === undefined ? 'endsAt' : 'heldUntil'] = now + 1_000 * left;
-  return row.heldUntil === undefined ? { expiresIn: left } : { heldFor: left };
+  const field = row.delivery === undefined ? 'endsAt' : 'heldUntil';
+  const left = Math.max(seconds, ((row[field] ?? now) - now) / 1_000);
+  row[field] = now + 1_000 * left;
+  return field === 'endsAt' ? { expiresIn: left } : { heldFor: left };
 }

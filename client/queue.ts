@@ -1,213 +1,185 @@
 /**
- * Queues: jobs that some append and others take, each by one of them at a time, the oldest first. Whoever
- * takes a job holds it for a while, and finishes it by deleting it; if he dies, another gets it. So each job
- * is done at least once, and a job is a key like any other.
+ * Job queues with at-least-once delivery. A queue is a key prefix that contains a `{tag}`, and each job is an
+ * ordinary key. A consumer claims a job for a limited time and completes it by deleting it.
  */
+import { acquire } from './acquire.js';
 import type { Collection, Entry, Receipt } from './collection.js';
-import { AccessError, InvalidRequestError, UnsupportedError } from './errors.js';
+import { InvalidRequestError } from './errors.js';
 import type { Clocks } from './holding.js';
 import { storeOf, targetOf, valueIn } from './json-call.js';
 import type { Row } from './json-call.js';
-import { clocksNow, whileHeld } from './keeping.js';
+import { clocksNow } from './keeping.js';
 import type { Reply } from './reply.js';
-import { pause } from './time-limit.js';
 import type { CallOptions } from './transport.js';
 
-export interface ClaimOptions extends CallOptions {
-  /** Seconds after which others get the job, unless it is deleted or renewed: 30 unless said otherwise. */
+export interface AppendOptions extends CallOptions {
+  /** Seconds before the job can be claimed, at most 365 days. @defaultValue 0 */
+  delay?: number | undefined;
+}
+
+/** How a claimed job is retried if the attempt fails. The server applies it, even if the consumer crashes. */
+export interface RetryOptions {
+  /** Failed attempts after which a job moves to the dead-letter queue; 0 for no limit. @defaultValue 5 */
+  maxAttempts?: number | undefined;
+  /** Seconds before the first retry. The delay doubles with each further attempt. @defaultValue 1 */
+  retryAfter?: number | undefined;
+  /** Maximum delay before a retry, in seconds. @defaultValue 900 */
+  maxRetryAfter?: number | undefined;
+}
+
+export interface ClaimOptions extends CallOptions, RetryOptions {
+  /** Seconds until the claim expires unless it is renewed. @defaultValue 30 */
   ttl?: number | undefined;
-  /** How long to wait for a job, 20,000 at most: not at all unless said otherwise. */
+  /** Milliseconds to wait for a job, at most 20,000. @defaultValue 0 */
   waitMs?: number | undefined;
 }
 
-export interface Job<Value> extends Entry<Value> {
-  /** Aborts before another can have the job. */
-  readonly signal: AbortSignal;
+export interface ClaimedJob<Value> extends Entry<Value> {
+  /** The number of this delivery, starting at 1. */
+  readonly attempt: number;
 }
 
-export interface WorkOptions<Value> {
-  /** How many jobs are done at once: 1 unless said otherwise. */
-  concurrency?: number | undefined;
-  /** Seconds after which others get a job if this program has died: 30 unless said otherwise. */
-  ttl?: number | undefined;
-  /** Seconds after which a job whose handler threw is free again: 1 unless said otherwise. */
-  retryAfter?: number | undefined;
-  /** Ends once there is no job that nobody holds, and does not wait for more. */
-  untilEmpty?: boolean | undefined;
-  /** Takes no more jobs; those in hand are done to their end. */
-  signal?: AbortSignal | undefined;
-  /** Told of each job that was not finished; written to the console unless said otherwise. */
-  onError?: ((error: unknown, job: Entry<Value> | undefined) => void) | undefined;
+export interface ReleaseOptions extends CallOptions {
+  /** Seconds before the job can be claimed again, at most one day. Defaults to the exponential backoff. */
+  delay?: number | undefined;
+  /** Makes the job available immediately, and does not count this delivery as an attempt. */
+  cancel?: boolean | undefined;
 }
 
-const ttlUsual = 30;
-const waitMsMax = 20_000;
-/** After a claim that failed, or was answered too soon. */
-const againMs = 500;
-/** Asked again, they fail again. */
-const lasting = [AccessError, InvalidRequestError, UnsupportedError];
+export interface Released extends Receipt {
+  /** Whether this was the last attempt. `key` is then the job's key in the dead-letter queue. */
+  readonly deadLettered: boolean;
+}
+
+/** A claimed job whose value has not been decoded yet. */
+export interface Delivery {
+  job: Omit<ClaimedJob<unknown>, 'value'>;
+  row: Row;
+  /** The earliest time at which the claim's TTL can have started. */
+  since: Clocks;
+}
+
+export const defaultClaimTtl = 30;
+export const maxClaimWaitMs = 20_000;
 
 /**
- * Puts a job behind all others of its queue, whose name has a `{tag}`. Resolves to the job's own key.
+ * Adds a job to the end of a queue.
  *
- *     await append(kv, '{mails}/', 'to ada');
+ * @param queue - The queue's prefix. It must contain a `{tag}`.
+ * @returns The generated key of the job, and its version.
+ * @throws {@link InvalidRequestError} if the queue has no tag, or `delay` is out of range.
+ * @example
+ * await append(kv, '{mails}/', 'reminder for ada', { delay: 3600 });
  */
 export async function append<Value>(
   collection: Collection<Value>,
   queue: string,
   value: Value,
-  limits: CallOptions = {},
+  { delay = 0, ...limits }: AppendOptions = {},
 ): Promise<Receipt> {
   const store = storeOf(collection);
-  const target = `${store.targetOf(queue)}&append`;
+  const target = `${store.targetOf(queue)}&append${delay === 0 ? '' : `&delay=${encodeURIComponent(delay)}`}`;
   const headers = { 'Content-Type': store.codec.contentType };
   const body = await store.encoded(value);
   const reply = await store.transport.send({ ...limits, method: 'POST', target, headers, body });
-  const { key, version } = rowIn(reply);
+  const { key, version } = jobIn(reply);
   return { key: key.slice(store.prefix.length), version };
 }
 
 /**
- * The oldest job that nobody holds, or undefined. It is this caller's for `ttl` seconds: `delete` with its
- * version finishes it, `renew` with its version keeps it, `put` gives it back.
+ * Claims the first available job of a queue for `ttl` seconds. With the job's version, `delete` completes the
+ * job, `renew` extends the claim, and {@link release} reports a failed attempt.
  *
- *     const job = await claim(kv, '{mails}/');
- *     if (job) await kv.delete(job.key, { ifMatch: job.version });
+ * If `signal` aborts the call, a job that was already in transit is released, and no attempt is counted.
+ *
+ * @returns The job, or undefined if none is available.
+ * @throws {@link InvalidValueError} if the job cannot be decoded. That counts as a failed attempt.
+ * @example
+ * const job = await claim(kv, '{mails}/');
+ * if (job) await kv.delete(job.key, { ifMatch: job.version });
  */
 export async function claim<Value>(
   collection: Collection<Value>,
   queue: string,
   options: ClaimOptions = {},
-): Promise<Entry<Value> | undefined> {
-  return (await take(collection, queue, options))?.job;
-}
-
-interface Taken<Value> {
-  job: Entry<Value>;
-  since: Clocks;
-}
-
-async function take<Value>(
-  collection: Collection<Value>,
-  queue: string,
-  { ttl = ttlUsual, waitMs = 0, ...limits }: ClaimOptions,
-): Promise<Taken<Value> | undefined> {
-  const store = storeOf(collection);
-  const seconds = Math.ceil(Math.min(waitMs, waitMsMax) / 1_000);
-  const wait = seconds > 0 ? String(seconds) : undefined;
-  const target = targetOf('/v1/claim', { prefix: store.prefix + queue, ttl: String(ttl), wait });
-  const timeoutMs = (limits.timeoutMs ?? store.transport.options.timeoutMs) + 1_000 * seconds;
-  // Nothing is said of no job.
-  const read = (reply: Reply): Reply => (reply.status === 204 ? { ...reply, code: 'done' } : reply);
-  const { steadyMs, wallMs } = clocksNow();
-  const call = { ...limits, method: 'POST', target, timeoutMs, waitMs: 1_000 * seconds, read } as const;
-  const reply = await store.transport.send(call);
-  if (reply.status === 204) return undefined;
-  const { key, version, ...row } = rowIn(reply);
-  const job = { key: key.slice(store.prefix.length), value: await valueIn(store, row), version };
-  return { job, since: { steadyMs: steadyMs + reply.waitedMs, wallMs: wallMs + reply.waitedMs } };
-}
-
-function rowIn({ body }: Reply): Row & { version: string } {
-  return JSON.parse(new TextDecoder().decode(body)) as Row & { version: string };
+): Promise<ClaimedJob<Value> | undefined> {
+  const delivery = await requestDelivery(collection, queue, options);
+  if (delivery === undefined) return undefined;
+  try {
+    return { ...delivery.job, value: await valueIn(storeOf(collection), delivery.row) };
+  } catch (error) {
+    await release(collection, delivery.job, { timeoutMs: options.timeoutMs }).catch(() => undefined);
+    throw error;
+  }
 }
 
 /**
- * Does the jobs of a queue as they come, until `signal` aborts. A job whose handler returns is finished; one
- * whose handler throws is free again after a moment, and others get their turn meanwhile. The same job may
- * come twice: what it does should bear that.
+ * Ends a claim without completing the job. The job is retried after its backoff, or moves to the dead-letter
+ * queue if this was its last attempt.
  *
- *     await work(kv, '{mails}/', (job) => send(job.value));
+ * @param job - The key and version that {@link claim} returned.
+ * @throws {@link ConflictError} if the claim has already ended.
+ * @example
+ * const { deadLettered } = await release(kv, job);
  */
-export async function work<Value>(
-  collection: Collection<Value>,
-  queue: string,
-  handler: (job: Job<Value>) => unknown,
-  options: WorkOptions<Value> = {},
-): Promise<void> {
-  const { concurrency = 1, signal } = options;
-  // One that cannot go on ends the others.
-  const ending = new AbortController();
-  const stop = () => ending.abort();
-  signal?.addEventListener('abort', stop);
-  if (signal?.aborted === true) stop();
-  const hand = async () => {
-    let goesOn = true;
-    while (goesOn && !ending.signal.aborted)
-      goesOn = await next(collection, queue, handler, options, ending.signal);
-  };
-  try {
-    const hands = Array.from({ length: concurrency }, () => hand().finally(stop));
-    const ends = await Promise.allSettled(hands);
-    for (const end of ends) if (end.status === 'rejected') throw end.reason;
-  } finally {
-    signal?.removeEventListener('abort', stop);
-  }
-}
-
-/** False if there is no more to do. */
-async function next<Value>(
-  collection: Collection<Value>,
-  queue: string,
-  handler: (job: Job<Value>) => unknown,
-  { ttl = ttlUsual, retryAfter = 1, onError = report, untilEmpty = false }: WorkOptions<Value>,
-  ending: AbortSignal,
-): Promise<boolean> {
-  const askedAt = performance.now();
-  let taken: Taken<Value> | undefined;
-  try {
-    taken = await take(collection, queue, { ttl, waitMs: untilEmpty ? 0 : waitMsMax, signal: ending });
-    if (taken === undefined && untilEmpty) return false;
-  } catch (error) {
-    if (ending.aborted) return false;
-    if (lasting.some((kind) => error instanceof kind)) throw error;
-    onError(error, undefined);
-  }
-  if (taken === undefined) {
-    const isSoon = performance.now() - askedAt < againMs;
-    if (isSoon) await pause(againMs, ending).catch(() => undefined);
-    return true;
-  }
-  const { job } = taken;
-  try {
-    await perform(collection, taken, handler, ttl);
-  } catch (error) {
-    onError(error, job);
-    // Not at once, or a job that always fails would keep all others waiting.
-    await giveBack(collection, job, retryAfter).catch(() => undefined);
-  }
-  return true;
-}
-
-async function perform<Value>(
-  collection: Collection<Value>,
-  { job, since }: Taken<Value>,
-  handler: (job: Job<Value>) => unknown,
-  ttl: number,
-): Promise<void> {
-  const { key, version } = job;
-  const what = `The job ${JSON.stringify(key)}`;
-  const kept = { token: version, since, locks: collection, key, what, ttlMs: 1_000 * ttl, signal: undefined };
-  await whileHeld(
-    kept,
-    ({ signal }) => handler({ ...job, signal }),
-    () => Promise.resolve(),
-  );
-  await collection.delete(key, { ifMatch: version });
-}
-
-/** Where that fails, the job is free when the claim ends. */
-async function giveBack(
+export async function release(
   collection: Collection<unknown>,
-  job: Entry<unknown>,
-  seconds: number,
-): Promise<void> {
+  job: Receipt,
+  { delay, cancel = false, ...limits }: ReleaseOptions = {},
+): Promise<Released> {
+  if (cancel && delay !== undefined) {
+    const facts = { code: 'malformed-request', applied: 'nothing' } as const;
+    throw new InvalidRequestError('Specify either cancel or delay, not both', facts);
+  }
   const store = storeOf(collection);
-  const target = `${store.targetOf(job.key)}&release=${seconds}`;
+  const mode = encodeURIComponent(cancel ? 'cancel' : (delay ?? 'backoff'));
+  const target = `${store.targetOf(job.key)}&release=${mode}`;
   const headers = { 'If-Match': `"${job.version}"` };
-  await store.transport.send({ method: 'POST', target, headers, namesVersion: true });
+  const call = { ...limits, method: 'POST', target, headers, namesVersion: true } as const;
+  const { key, version, deadLettered = false } = jobIn(await store.transport.send(call));
+  return { key: key.slice(store.prefix.length), version, deadLettered };
 }
 
-function report(error: unknown, job: Entry<unknown> | undefined): void {
-  console.error(job === undefined ? 'No job could be taken:' : `Job ${job.key} is not finished:`, error);
+/** Sends a claim request. If it is aborted while a job is in transit, that job is released again. */
+export function requestDelivery(
+  collection: Collection<unknown>,
+  queue: string,
+  { signal, waitMs = 0, timeoutMs, ...options }: ClaimOptions,
+): Promise<Delivery | undefined> {
+  const { prefix, transport } = storeOf(collection);
+  const seconds = Math.ceil(Math.min(waitMs, maxClaimWaitMs) / 1_000);
+  const target = targetOf('/v1/claim', {
+    prefix: prefix + queue,
+    ttl: String(options.ttl ?? defaultClaimTtl),
+    wait: seconds > 0 ? String(seconds) : undefined,
+    maxAttempts: options.maxAttempts?.toString(),
+    retryAfter: options.retryAfter?.toString(),
+    maxRetryAfter: options.maxRetryAfter?.toString(),
+  });
+  const limits = {
+    timeoutMs: (timeoutMs ?? transport.options.timeoutMs) + 1_000 * seconds,
+    waitMs: 1_000 * seconds,
+  };
+  const send = async (signal: AbortSignal | undefined): Promise<Delivery | undefined> => {
+    const { steadyMs, wallMs } = clocksNow();
+    const reply = await transport.send({ ...limits, method: 'POST', target, signal, read });
+    if (reply.status === 204) return undefined;
+    const { attempt = 1, ...row } = jobIn(reply);
+    const job = { key: row.key.slice(prefix.length), version: row.version, attempt };
+    return { job, row, since: { steadyMs: steadyMs + reply.waitedMs, wallMs: wallMs + reply.waitedMs } };
+  };
+  return acquire(signal, send, async (unwanted, releaseLimits) => {
+    if (unwanted !== undefined) await release(collection, unwanted.job, { ...releaseLimits, cancel: true });
+  });
+}
+
+/** A 204 response has no version, and is a success nevertheless. */
+function read(reply: Reply): Reply {
+  return reply.status === 204 ? { ...reply, code: 'done' } : reply;
+}
+
+type JobBody = Row & { version: string; attempt?: number; deadLettered?: true };
+
+function jobIn({ body }: Reply): JobBody {
+  return JSON.parse(new TextDecoder().decode(body)) as JobBody;
 }

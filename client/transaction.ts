@@ -22,8 +22,8 @@ export interface Transaction<Value> {
   delete(key: string): void;
   /** Adds to a counter. `ttl` is in seconds, and applies only if the counter is created. */
   increment(key: string, by?: number, options?: CounterOptions): void;
-  /** Puts a job behind the others of a queue. */
-  append(queue: string, value: Value): void;
+  /** Adds a job to a queue, behind those of earlier calls. It can be claimed after `delay` seconds. */
+  append(queue: string, value: Value, options?: { delay?: number | undefined }): void;
 }
 
 interface CounterOptions {
@@ -36,6 +36,7 @@ interface Write<Value> extends WriteOptions {
   op: 'put' | 'delete' | 'increment' | 'append';
   key: string;
   value?: Value;
+  delay?: number | undefined;
   by?: number;
   min?: number;
   max?: number;
@@ -106,6 +107,7 @@ class Attempt<Value> implements Transaction<Value> {
   /** Whether a write can cause a conflict although no key that was read has changed. */
   hasOwnConditions = false;
   private readonly writes = new Map<string, Write<Value>>();
+  private readonly appends: Write<Value>[] = [];
 
   constructor(
     private readonly store: StoreCollection<Value>,
@@ -144,8 +146,9 @@ class Attempt<Value> implements Transaction<Value> {
     this.write({ op: 'increment', key, by, ...options });
   }
 
-  append(queue: string, value: Value): void {
-    this.write({ op: 'append', key: queue, value });
+  append(queue: string, value: Value, { delay }: { delay?: number | undefined } = {}): void {
+    this.store.targetOf(queue);
+    this.appends.push({ op: 'append', key: queue, value, delay });
   }
 
   private write(write: Write<Value>): void {
@@ -171,11 +174,11 @@ class Attempt<Value> implements Transaction<Value> {
 
   /** Also what only reads is checked, so that it has seen what was there together. */
   async commit(): Promise<void> {
-    const { store, writes } = this;
+    const { store, writes, appends } = this;
     const conditions = await Promise.all(this.conditions());
-    if (writes.size === 0) return this.validateReads();
+    if (writes.size + appends.length === 0) return this.validateReads();
     const operations = [];
-    for (const { value, ...write } of writes.values()) {
+    for (const { value, ...write } of [...writes.values(), ...appends]) {
       const hasValue = write.op === 'put' || write.op === 'append';
       const row = hasValue ? await rowOf(store, value as Value) : {};
       operations.push({ ...write, key: store.prefix + write.key, ...row });

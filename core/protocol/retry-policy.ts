@@ -16,6 +16,9 @@ export const defaultRetryPolicy: RetryPolicy = {
   maxRetryAfterMs: 900_000,
 };
 
+/** The highest `maxAttempts` that a claim may specify. */
+export const maxAttemptsLimit = 1_000_000;
+
 const codec = struct({ maxAttempts: u32, retryAfterMs: u32, maxRetryAfterMs: u32 });
 
 /** Returns the delay after failed attempt number `attempt`, counted from 1. */

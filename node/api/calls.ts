@@ -2,7 +2,6 @@
 import type { Command } from '../service/commands.js';
 import type { WatchCommand } from '../service/watch/watch-command.js';
 import type { RowRequest } from '../service/import/import-file.js';
-import type { ClaimCall } from './queues/claim-call.js';
 
 /** An import itself names no key: each of its rows is a call of its own. */
 export type ImportCall = { type: 'import' } | RowRequest;
@@ -13,4 +12,4 @@ export type ViewCall =
   /** Where a key lives. `isOwn`: as another worker asks for its client. */
   | { type: 'explain'; key: Uint8Array; isOwn: boolean };
 
-export type Call = Command | WatchCommand | ClaimCall | ImportCall | ViewCall;
+export type Call = Command | WatchCommand | ImportCall | ViewCall;

@@ -11,7 +11,6 @@ import type { Call } from './calls.js';
 import { BatchEndpoint } from './batch/batch-endpoint.js';
 import {
   batchOperations,
-  claimOperations,
   exportOperations,
   historyOperations,
   listOperations,
@@ -20,6 +19,7 @@ import {
 } from './contract/many-keys.js';
 import { TransactionEndpoint } from './transactions/transaction-endpoint.js';
 import { keyOperations } from './contract/key-operations.js';
+import { claimOperations, redriveOperations } from './contract/queues.js';
 import { pathKey, queryKey } from './contract/parts.js';
 import type { Endpoint } from './endpoint.js';
 import type { RequestHead } from './http/request-head.js';
@@ -30,6 +30,7 @@ import { ListEndpoint } from './keys/list-endpoint.js';
 import { WatchEndpoint } from './watch/watch-endpoint.js';
 import { KvEndpoint } from './kv-endpoint.js';
 import { ClaimEndpoint } from './queues/claim-endpoint.js';
+import { RedriveEndpoint } from './queues/redrive-endpoint.js';
 import type { Store } from '../ports.js';
 import type { KvService } from '../service/kv-service.js';
 
@@ -64,7 +65,12 @@ export const dataRoutes: readonly DataRoute[] = [
     contract: transactionOperations,
     endpoint: ({ service, limits }) => new TransactionEndpoint(service, limits),
   },
-  { path: '/v1/claim', contract: claimOperations, endpoint: (services) => new ClaimEndpoint(services) },
+  { path: '/v1/claim', contract: claimOperations, endpoint: ({ service }) => new ClaimEndpoint(service) },
+  {
+    path: '/v1/redrive',
+    contract: redriveOperations,
+    endpoint: ({ service }) => new RedriveEndpoint(service),
+  },
   { path: '/v1/watch', contract: watchOperations, endpoint: (services) => new WatchEndpoint(services) },
   {
     path: '/v1/export',

@@ -6,9 +6,6 @@ import type { Call } from './calls.js';
 import type { RequestHead } from './http/request-head.js';
 import type { SplitTarget } from './key-path.js';
 
-/** The client of a request that waits. */
-export type Client = Pick<Caller, 'isGone' | 'whenBarred'>;
-
 /** Parses the requests of one route and formats their responses. */
 export interface Endpoint<Request extends Call = Call> {
   /** True if `perform` passes the request to `KvService.execute`, which then authorizes and audits it. */

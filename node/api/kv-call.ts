@@ -4,6 +4,7 @@ import { KvorumError } from '../../core/errors.js';
 import { keyBytesMost } from '../../core/limits.js';
 import type { Limits } from '../../core/limits.js';
 import type { Version } from '../../core/protocol/operation.js';
+import { claimSecondsMax, delaySecondsMax } from '../../core/protocol/queue.js';
 import type { AppendCommand } from '../service/operations/append.js';
 import type { DeleteCommand } from '../service/operations/delete.js';
 import type { GetVersionCommand } from '../service/operations/get-version.js';
@@ -12,6 +13,7 @@ import type { IncrementCommand } from '../service/operations/increment.js';
 import type { PutCommand } from '../service/operations/put.js';
 import type { ReleaseCommand } from '../service/operations/release.js';
 import type { RenewCommand } from '../service/operations/renew.js';
+import { delayMsOf } from '../service/queue-fields.js';
 import { parseVersion } from '../service/versions.js';
 import { checkTransactionalCondition, invalid, ttlMsOf } from '../service/write.js';
 import type { Expiry } from '../service/write.js';
@@ -19,7 +21,6 @@ import { parseTagCondition, writePrecondition } from './entity-tag.js';
 import type { RequestHead } from './http/request-head.js';
 import { checkedKey, keyOf, parseQuery } from './key-path.js';
 import type { SplitTarget } from './key-path.js';
-import { checkQueue, claimMs } from './queues/claim-call.js';
 import { checkIdempotencyKey, decimalIn, rejectConditions } from './request-fields.js';
 import { waitIn } from './watch/watch-call.js';
 
@@ -32,7 +33,7 @@ const readParameters = ['key', 'consistency', 'atLeast', 'wait', 'expires', 'ver
 const deleteParameters = ['key'];
 const putParameters = ['key', 'ttl', 'with', 'wait'];
 /** The parameter that selects each kind of POST, and the options of that kind. */
-const postOptions = { increment: ['min', 'max', 'ttl'], renew: [], release: [], append: [] } as const;
+const postOptions = { increment: ['min', 'max', 'ttl'], renew: [], release: [], append: ['delay'] } as const;
 const postKinds = Object.keys(postOptions) as (keyof typeof postOptions)[];
 const postParameters = ['key', ...new Set([...postKinds, ...Object.values(postOptions).flat()])];
 const contentTypeLengthMax = 255;
@@ -141,7 +142,7 @@ function parsePost(head: RequestHead, path: string, all: Parameters, limits: Lim
   const argument = parameters.get(kind) ?? '';
   if (kind === 'increment') return parseIncrement(head, key, parameters);
   if (kind === 'renew') return parseRenew(head, key, argument);
-  return kind === 'release' ? parseRelease(head, key, argument) : parseAppend(head, key, argument);
+  return kind === 'release' ? parseRelease(head, key, argument) : parseAppend(head, key, parameters);
 }
 
 function parseIncrement(head: RequestHead, key: Uint8Array, parameters: Parameters): IncrementCommand {
@@ -168,25 +169,29 @@ function parseRenew(head: RequestHead, key: Uint8Array, seconds: string): RenewC
   return { type: 'renew', key, version, ttlMs, idempotencyKey: checkIdempotencyKey(head.idempotencyKey) };
 }
 
-function parseAppend(head: RequestHead, key: Uint8Array, flag: string): AppendCommand {
+function parseAppend(head: RequestHead, key: Uint8Array, parameters: Parameters): AppendCommand {
+  const flag = parameters.get('append');
   if (flag !== '' && flag !== 'true') throw malformed('append takes no value');
   rejectConditions(head);
   return {
     type: 'append',
-    key: checkQueue(key, 'key'),
+    key,
+    delayMs: delayMsOf(decimalIn(parameters.get('delay') ?? '0'), delaySecondsMax, 'delay', null),
     value: noValue,
     contentType: contentTypeOf(head),
     idempotencyKey: checkIdempotencyKey(head.idempotencyKey),
   };
 }
 
-function parseRelease(head: RequestHead, key: Uint8Array, seconds: string): ReleaseCommand {
-  const delayMs = seconds === '' || seconds === '0' ? 0 : claimMs(seconds, 'release');
+function parseRelease(head: RequestHead, key: Uint8Array, mode: string): ReleaseCommand {
+  const isNamed = mode === 'backoff' || mode === 'cancel';
+  const field = 'release, unless it is backoff or cancel,';
+  const retry = isNamed ? mode : delayMsOf(mode === '' ? 0 : decimalIn(mode), claimSecondsMax, field, null);
   const { type, versions } = writePrecondition(head.ifMatch, head.ifNoneMatch);
   const [version] = versions ?? [];
   if (type !== 'ifMatch' || version === undefined || versions?.length !== 1)
     throw new KvorumError('condition-required', 'A release needs If-Match with the version of the claim.');
-  return { type: 'release', key, version, delayMs, idempotencyKey: checkIdempotencyKey(head.idempotencyKey) };
+  return { type: 'release', key, version, retry, idempotencyKey: checkIdempotencyKey(head.idempotencyKey) };
 }
 
 /** Rejects parameters that are valid for the method, but do not apply together with `selector`. */

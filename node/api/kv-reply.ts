@@ -57,7 +57,8 @@ function tagHeaders(version: Version | null): string[] {
   return version === null ? [] : ['ETag', `"${formatVersion(version)}"`];
 }
 
-function withWaited(reply: Reply, waitedMs: number | undefined): Reply {
+/** Adds the `Kvorum-Waited` header to the response to a request that could wait. */
+export function withWaited(reply: Reply, waitedMs: number | undefined): Reply {
   if (waitedMs !== undefined) reply.headers.push('Kvorum-Waited', (Math.floor(waitedMs) / 1_000).toFixed(3));
   return reply;
 }

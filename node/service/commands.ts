@@ -3,6 +3,7 @@ import type { Need } from '../../core/access/rights.js';
 import type { Operation, Tagged } from './operation.js';
 import { append } from './operations/append.js';
 import { batch } from './operations/batch.js';
+import { claim } from './operations/claim.js';
 import { deleteRange } from './operations/delete-range.js';
 import { deleteKey } from './operations/delete.js';
 import { exportKeys } from './operations/export.js';
@@ -12,6 +13,7 @@ import { history } from './operations/history.js';
 import { increment } from './operations/increment.js';
 import { list } from './operations/list.js';
 import { put } from './operations/put.js';
+import { redrive } from './operations/redrive.js';
 import { release } from './operations/release.js';
 import { renew } from './operations/renew.js';
 import { transaction } from './operations/transaction.js';
@@ -19,6 +21,7 @@ import { transaction } from './operations/transaction.js';
 const operations = {
   append,
   batch,
+  claim,
   delete: deleteKey,
   deleteRange,
   export: exportKeys,
@@ -28,6 +31,7 @@ const operations = {
   increment,
   list,
   put,
+  redrive,
   release,
   renew,
   transaction,

@@ -9,6 +9,7 @@ import type { WriteOperation, WriteOutcome } from '../../core/protocol/operation
 import { requireDataFormat } from '../../core/ring/data-format.js';
 import type { LatencyHistory } from '../../core/snapshot/latency-history.js';
 import type { Clock, Store, Timers } from '../ports.js';
+import { ClaimWaiters } from './claim-waiters.js';
 import { operationFor } from './commands.js';
 import type { Command, ResultOf } from './commands.js';
 import { ImportFile } from './import/import-file.js';
@@ -75,6 +76,7 @@ export class KvService {
     this.context = {
       ...{ store, limits, clock, timers },
       permits: (caller, need) => this.authorizer?.permits(caller, need) ?? true,
+      claimWaiters: new ClaimWaiters({ store, clock, timers }),
       write: (caller, operation, done) => this.write(caller, operation, done),
       run: (operation, command, caller, done) => {
         const startedAt = clock.now();

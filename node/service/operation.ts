@@ -3,6 +3,7 @@ import type { Need } from '../../core/access/rights.js';
 import type { Limits } from '../../core/limits.js';
 import type { WriteOperation, WriteOutcome } from '../../core/protocol/operation.js';
 import type { Clock, Store, Timers } from '../ports.js';
+import type { ClaimWaiters } from './claim-waiters.js';
 
 /** A command, a result, or any other value that is discriminated by its `type`. */
 export interface Tagged {
@@ -39,6 +40,7 @@ export interface OperationContext {
   readonly timers: Timers;
   /** Returns whether an authorized caller also has a permission that its command does not require. */
   permits(caller: Caller, need: Need): boolean;
+  readonly claimWaiters: ClaimWaiters;
   /** Submits a write to the store as part of the caller's trace. */
   write(caller: Caller, operation: WriteOperation, done: (outcome: WriteOutcome) => void): void;
   /** Runs and measures one part of a command that was already validated and authorized, such as a batch. */

@@ -14,7 +14,7 @@ const kubectlPlugins = ['kubectl-kvorum', 'kubectl-complete-kvorum'];
 rmSync(output, { recursive: true, force: true });
 mkdirSync(programs, { recursive: true });
 const licenses = await bundle({
-  entryPoints: [path.join(root, 'dist/cli/main.js')],
+  entryPoints: ['main.js', 'watchdog-program.js'].map((file) => path.join(root, 'dist/cli', file)),
   outdir: programs,
   plugins: [withoutServer(process.env.KVORUM_IMAGE ?? 'kvorum')],
   legalComments: 'none',

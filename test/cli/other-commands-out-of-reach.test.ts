@@ -47,6 +47,8 @@ const commands: Asking[] = [
   { words: ['append', '{queue}/', 'job'], unsure: 5 },
   { words: ['work', '{queue}/', '--until-empty', '--', 'false'], unsure: 5 },
   { words: ['work', '{queue}/', '--', 'false'], unsure: 5, goesOn: [...away, 'no store'] },
+  { words: ['dead-letters', '{queue}/'], unsure: 3 },
+  { words: ['redrive', '{queue}/'], unsure: 3 },
   { words: ['watch', 'prefix'], unsure: 3, goesOn: away },
   { words: ['whoami'], unsure: 3 },
   { words: ['ui', '--no-open'], unsure: 3, goesOn: ['unauthorized'] },

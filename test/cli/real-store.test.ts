@@ -5,7 +5,7 @@ import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSyn
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, jest } from '@jest/globals';
-import { bytes, connect, deleteKeys } from '@kvorum/client';
+import { bytes, claim, connect, deleteKeys } from '@kvorum/client';
 import type { Collection } from '@kvorum/client';
 import { exportedRows } from '../client/exported-rows.js';
 import { eventually, ProcessCluster } from '../process/cluster.js';
@@ -159,15 +159,30 @@ describe('kvorum', () => {
     const script = `job=$(cat); echo "$job $KVORUM_KEY" >> ${log}; test $job != a || test $(grep -c ^a ${log}) = 2`;
     const command = ['--', 'sh', '-c', script];
     expect(await codeOf('work', '{cli}/', '--until-empty', ...command)).toBe(0);
-    await eventually('the first job is done', async () => {
-      await codeOf('work', '{cli}/', '--until-empty', ...command);
-      return (await run(['ls', '{cli}/'])).stdout.length === 0 ? true : undefined;
-    });
+    expect((await run(['ls', '{cli}/'])).stdout).toHaveLength(0);
     const lines = readFileSync(log, 'utf8').trim().split('\n');
     expect(lines.map((line) => line[0])).toEqual(['a', 'b', 'a']);
     expect(await codeOf('append', 'cli/', 'x')).toBe(2);
     await run(['append', '{cli}/', 'x']);
     expect(await codeOf('work', '{cli}/', '--', 'no-such-command')).toBe(2);
+    expect((await claim(store, '{cli}/'))?.attempt).toBe(1);
+  });
+
+  it('exits with 1 when jobs are dead-lettered, lists them and redrives them', async () => {
+    const key = (await run(['append', '{dlq}/', 'poison', '--delay', '300ms'])).stdout.toString().trim();
+    const options = ['--until-empty', '--max-attempts', '2', '--retry-after', '100ms'];
+    const worked = await run(['work', '{dlq}/', ...options, '--', 'sh', '-c', 'echo $KVORUM_ATTEMPT; false']);
+    expect([worked.code, worked.stdout.toString()]).toEqual([1, '1\n2\n']);
+    const listed = await run(['dead-letters', '{dlq}/', '-o', 'json']);
+    expect(JSON.parse(listed.stdout.toString())).toMatchObject({ originalKey: key, value: 'poison' });
+    const metrics = await Promise.all(
+      [0, 1, 2].map(async (at) => (await fetch(`${cluster.workerUrl(at)}/metrics`)).text()),
+    );
+    expect(metrics.join('')).toMatch(/^kvorum_jobs_dead_lettered_total(\{.*\})? 1$/m);
+    expect(await codesOf(['redrive', '{dlq}/'], ['redrive', '{dlq}/', '{dlq}/~dead/absent~1-1'])).toEqual([
+      0, 1,
+    ]);
+    expect((await store.get(key))?.value).toBe('poison');
   });
 
   it('keeps a folder equal to keys, and runs a command after each change', async () => {

@@ -3,9 +3,13 @@ import {
   append,
   claim,
   ConflictError,
+  deadLetters,
   InvalidRequestError,
+  InvalidValueError,
   json,
   listKeys,
+  redrive,
+  release,
   transaction,
   work,
 } from '@kvorum/client';
@@ -108,6 +112,93 @@ export const queueCases: ClientCase[] = [
       const perform = ({ value }: { value: string }) => void done.push(value);
       await work(kv, '{order-8}:mails/', perform, { untilEmpty: true });
       equal(done, ['thank you']);
+    },
+  },
+  {
+    name: 'appends several jobs to one queue in a transaction, and waits for a delayed one',
+    async run(kv) {
+      await transaction(kv, (t) => {
+        t.append('{several}/', 'delayed', { delay: 0.3 });
+        t.append('{several}/', 'never due', { delay: 3_600 });
+        for (const value of ['a', 'b']) t.append('{several}/', value);
+      });
+      const next = async () => (await claim(kv, '{several}/', { waitMs: 20_000 }))?.value;
+      const values = [await next(), await next(), await next()];
+      equal([values.filter((value) => value !== 'delayed'), values.includes('delayed')], [['a', 'b'], true]);
+      equal(await claim(kv, '{several}/'), undefined);
+      await throws(InvalidRequestError, () => append(kv, '{several}/', 'x', { delay: -1 }));
+    },
+  },
+  {
+    name: 'dead-letters failing and undecodable jobs, completes the others, and redrives',
+    async run(kv) {
+      const jobs = kv.collection('{poison}', json<string>());
+      const undecodable = (await append(kv.collection('{poison}'), '/', 'not JSON')).key;
+      const failing = (await append(jobs, '/', 'bad')).key;
+      await append(jobs, '/', 'good');
+      const [done, failures]: string[][] = [[], []];
+      const perform = ({ value }: { value: string }) => {
+        if (value === 'bad') throw new Error('always');
+        done?.push(value);
+      };
+      await work(jobs, '/', perform, {
+        ...{ untilEmpty: true, maxAttempts: 2, retryAfter: 0.05 },
+        onError: (error, job) =>
+          failures?.push(
+            [job?.key, job?.attempt, job?.deadLettered, error instanceof InvalidValueError].join(),
+          ),
+      });
+      const expected = [`${undecodable},1,false,true`, `${undecodable},2,true,true`];
+      equal(
+        [done, failures?.sort()],
+        [['good'], [...expected, `${failing},1,false,false`, `${failing},2,true,false`]],
+      );
+      const dead = [];
+      for await (const letter of deadLetters(jobs, '/')) dead.push(letter);
+      equal(
+        dead.map(({ originalKey }) => originalKey),
+        [undecodable, failing],
+      );
+      equal((await jobs.get(dead[1]?.key ?? ''))?.value, 'bad');
+      await jobs.put(undecodable, 'reused');
+      equal(await redrive(jobs, '/'), { redriven: 1, skipped: [dead[0]?.key] });
+      await jobs.delete(undecodable);
+      const job = await claim(jobs, '/');
+      equal([job?.key, job?.attempt], [failing, 1]);
+    },
+  },
+  {
+    name: 'counts expired claims as attempts, but not canceled ones',
+    async run(kv) {
+      await append(kv, '{crash}/', 'x');
+      const options = { ttl: 0.2, maxAttempts: 2, waitMs: 20_000 };
+      const canceled = await claim(kv, '{crash}/', { ...options, ttl: 60 });
+      await release(kv, canceled ?? { key: '', version: '' }, { cancel: true });
+      equal(
+        [(await claim(kv, '{crash}/', options))?.attempt, (await claim(kv, '{crash}/', options))?.attempt],
+        [1, 2],
+      );
+      const delivered: string[] = [];
+      await work(kv, '{crash}/', ({ key }) => delivered.push(key), { untilEmpty: true });
+      equal([delivered, (await deadLetters(kv, '{crash}/').next()).value?.originalKey], [[], canceled?.key]);
+    },
+  },
+  {
+    name: 'reports no error if a handler settles its job, and backs off if it saves progress and throws',
+    async run(kv) {
+      for (const value of ['stuck', 'paid', 'step 1']) await append(kv, '{settle}/', value);
+      const stopping = new AbortController();
+      const [seen, errors]: string[][] = [[], []];
+      const perform = async ({ key, value, version }: { key: string; value: string; version: string }) => {
+        seen?.push(value);
+        if (value === 'paid') await transaction(kv, (t) => t.delete(key));
+        else if (value === 'step 2') stopping.abort();
+        else await kv.put(key, value === 'stuck' ? value : 'step 2', { ifMatch: version });
+        if (value === 'stuck') throw new Error('stuck');
+      };
+      const onError = (error: unknown) => errors?.push((error as Error).message);
+      await work(kv, '{settle}/', perform, { retryAfter: 600, signal: stopping.signal, onError });
+      equal([seen, errors], [['stuck', 'paid', 'step 1', 'step 2'], ['stuck']]);
     },
   },
 ];

@@ -2,7 +2,7 @@
 import { afterEach, describe, expect, it } from '@jest/globals';
 import type { WriteOutcome } from '../../core/protocol/operation.js';
 import { decodeResult, encodeTransaction } from '../../core/protocol/transaction.js';
-import type { TransactionOperation } from '../../core/protocol/transaction.js';
+import type { TransactionOperation, TransactionResult } from '../../core/protocol/transaction.js';
 import { present } from '../simulation/present.js';
 import { ScenarioCluster } from './scenario-cluster.js';
 
@@ -19,6 +19,10 @@ function run(...commands: string[]): void {
 
 /** Returns the number of rows in the result of a transaction. */
 function transact(operations: Partial<TransactionOperation>[], reads: Uint8Array[] = []): number {
+  return resultOf(operations, reads).rows.filter(({ version }) => version !== null).length;
+}
+
+function resultOf(operations: Partial<TransactionOperation>[], reads: Uint8Array[] = []): TransactionResult {
   const value = encodeTransaction({
     conditions: [],
     operations: operations.map((operation) => ({ ...plain, type: 'put', ...operation })),
@@ -39,7 +43,7 @@ function transact(operations: Partial<TransactionOperation>[], reads: Uint8Array
   while (outcomes.length === 0) run('run 5');
   const outcome = present(outcomes[0]);
   if (outcome.type !== 'applied' && outcome.type !== 'unchanged') throw new Error(JSON.stringify(outcome));
-  return decodeResult(present(outcome.result)).rows.filter(({ version }) => version !== null).length;
+  return decodeResult(present(outcome.result));
 }
 
 const timers = {
@@ -89,6 +93,21 @@ describe.each(Object.entries(timers))('a %s', (_, { start, hasExpired }) => {
     run(`run ${maxDelayMs}`);
     expect(hasExpired()).toBe(true);
   });
+});
+
+it.each(restarts)('the attempt count of a job survives %s', (_title, workers, commands) => {
+  scenario = new ScenarioCluster();
+  run(`cluster workers=${workers} factor=${workers}`);
+  transact([{ type: 'append' }]);
+  const crashingConsumer = () => {
+    const [attempt] = resultOf([{ type: 'claim', by: 100 }]).numbers;
+    run('run 3000');
+    return attempt;
+  };
+  const before = [crashingConsumer(), crashingConsumer()];
+  run(...commands);
+  const after = Array.from({ length: 4 }, crashingConsumer);
+  expect([...before, ...after]).toEqual([1, 2, 3, 4, 5, undefined]);
 });
 
 it('writes no clock checkpoints once the last TTL has expired', () => {

@@ -8,23 +8,14 @@
  * write with a condition needs `read`, and a repetition needs what the first request did. That a write tells
  * whether there was a value belongs to writing.
  */
-import type { Need, Verb } from '../../../core/access/rights.js';
-import { rangeOfPrefix } from '../../../core/protocol/key-range.js';
+import type { Need } from '../../../core/access/rights.js';
 import { permissionsOf } from '../../service/commands.js';
 import { permissionsOfWatch } from '../../service/watch/watch-command.js';
 import { permissionsOfRow } from '../../service/import/import-file.js';
 import type { Call } from '../calls.js';
-import type { ClaimCall } from '../queues/claim-call.js';
-
-/** `never` if there is a field that is not listed: what it means for needs has not been thought of. */
-type Known<Asked, Fields extends PropertyKey> = [Exclude<keyof Asked, Fields>] extends [never]
-  ? Asked
-  : never;
 
 export function needsOf(call: Call): readonly Need[] {
   switch (call.type) {
-    case 'claim':
-      return ofClaim(call);
     case 'row':
       return permissionsOfRow(call);
     case 'watch':
@@ -49,13 +40,4 @@ export function isWrite({ verb }: Need): boolean {
 /** Returns whether a request can change data. */
 export function mayWrite(call: Call): boolean {
   return call.type === 'import' || needsOf(call).some(isWrite);
-}
-
-/** Whichever job it is, its value is told, and written anew. */
-function ofClaim({ queue }: Known<ClaimCall, 'type' | 'queue' | 'ttlMs' | 'waitMs' | 'idempotencyKey'>) {
-  return [toJobs('read', queue), toJobs('write', queue)];
-}
-
-function toJobs(verb: Verb, queue: Uint8Array): Need {
-  return { verb, keys: rangeOfPrefix(queue) };
 }

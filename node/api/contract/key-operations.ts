@@ -1,4 +1,5 @@
 /** `/v1/kv` and `/v1/kv/{key}` in the contract. */
+import { delaySecondsMax } from '../../../core/protocol/queue.js';
 import {
   expiresIn,
   idempotencyKey,
@@ -72,10 +73,17 @@ const postOperation = (by: string) => ({
       type: 'number',
     }),
     query('append', 'Instead: the body is a job of the queue that the key names, as `{jobs}/`.', flag),
-    query('release', 'Instead: whoever holds the job gives it back, for others after so many seconds.', {
+    query('delay', 'With `append`: seconds before the job can be claimed.', {
       type: 'number',
-      default: 0,
+      minimum: 0,
+      maximum: delaySecondsMax,
     }),
+    query(
+      'release',
+      'Instead: ends the claim on a job. It is retried after this many seconds, or after its exponential `backoff`; ' +
+        'after its last attempt it is dead-lettered. `cancel` retries it at once and does not count the attempt.',
+      { type: 'string', pattern: '^(backoff|cancel|[0-9]+([.][0-9]+)?)?$' },
+    ),
     ifMatch,
     ifNoneMatch,
     idempotencyKey,

@@ -8,8 +8,6 @@ import {
   reading,
   replayed,
   requestId,
-  requiredEtag,
-  waited,
   writing,
 } from './parts.js';
 
@@ -153,39 +151,6 @@ export const transactionOperations = {
       ...writing,
       ...problems('malformed-body', 'different-tags', 'not-a-number', 'out-of-bounds', 'not-enabled'),
       ...problems('value-too-large', 'body-too-large'),
-    },
-  },
-};
-
-export const claimOperations = {
-  post: {
-    operationId: 'claimJob',
-    summary: 'Hands out the oldest job of a queue that nobody holds',
-    parameters: [
-      { ...query('prefix', 'What the jobs begin with, such as `{jobs}/`.', text), required: true },
-      query('ttl', 'Seconds: then others get the job, unless it is deleted or renewed before.', {
-        type: 'number',
-        exclusiveMinimum: 0,
-        maximum: 86_400,
-        default: 30,
-      }),
-      query('wait', 'So many seconds for a job, if there is none.', {
-        type: 'integer',
-        minimum: 0,
-        maximum: 60,
-      }),
-      idempotencyKey,
-      requestId,
-    ],
-    responses: {
-      '200': {
-        description: 'The job. Its version proves the claim: `DELETE` with it finishes the job.',
-        headers: { ETag: requiredEtag, 'Idempotency-Replayed': replayed, 'Kvorum-Waited': waited },
-        content: json('Claimed'),
-      },
-      '204': { description: 'There is none that nobody holds.', headers: { 'Kvorum-Waited': waited } },
-      ...writing,
-      ...problems('not-enabled', 'lease-over'),
     },
   },
 };

@@ -9,6 +9,11 @@ import { count, integer, object, oneOf, text, valueForms, version } from './sche
 import { transferSchemas } from './transfer-schemas.js';
 
 const heldFor = { type: 'number', description: 'Seconds for which nobody else gets the job.' } as const;
+const attempt = {
+  type: 'integer',
+  minimum: 1,
+  description: 'The number of this delivery of the job.',
+} as const;
 const seconds = { type: 'number', description: 'Seconds until the key ends, unless it is renewed.' } as const;
 const identity = { id: text, storeId: text };
 
@@ -144,10 +149,19 @@ export const schemas = {
     {
       ...{ key: text, value: integer, version, partition: count, epoch: count, acks: count },
       ...{ expiresIn: seconds, heldFor },
+      deadLettered: {
+        type: 'boolean',
+        description: 'A release moved the job to `key`, in the dead-letter queue.',
+      },
     },
-    ['value', 'partition', 'epoch', 'acks', 'expiresIn', 'heldFor'],
+    ['value', 'partition', 'epoch', 'acks', 'expiresIn', 'heldFor', 'deadLettered'],
   ),
-  Claimed: object({ key: text, ...valueForms, type: text, version, heldFor }, ['value', 'base64', 'type']),
+  Claimed: object({ key: text, ...valueForms, type: text, version, heldFor, attempt }, [
+    'value',
+    'base64',
+    'type',
+    'attempt',
+  ]),
   Transaction: object(
     {
       if: {
@@ -167,9 +181,14 @@ export const schemas = {
             by: integer,
             min: integer,
             max: integer,
+            delay: {
+              type: 'number',
+              minimum: 0,
+              description: 'Seconds before an appended job can be claimed.',
+            },
             ...writeOptions,
           },
-          ['value', 'base64', 'type', 'by', 'min', 'max', ...Object.keys(writeOptions)],
+          ['value', 'base64', 'type', 'by', 'min', 'max', 'delay', ...Object.keys(writeOptions)],
         ),
       },
       read: { type: 'array', items: text },

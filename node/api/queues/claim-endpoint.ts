@@ -1,137 +1,102 @@
-/** `/v1/claim`: hands out the oldest job of a queue that nobody holds. */
+/** `/v1/claim`: delivers the first available job of a queue. */
+import { Buffer } from 'node:buffer';
 import { KvorumError } from '../../../core/errors.js';
-import type { Limits } from '../../../core/limits.js';
-import type { WriteOutcome } from '../../../core/protocol/operation.js';
-import type { Transaction, TransactionRow } from '../../../core/protocol/transaction.js';
+import { claimSecondsMax } from '../../../core/protocol/queue.js';
+import { defaultRetryPolicy, maxAttemptsLimit } from '../../../core/protocol/retry-policy.js';
+import type { RetryPolicy } from '../../../core/protocol/retry-policy.js';
 import { problemReply } from '../../../platform/http/reply.js';
 import type { Reply } from '../../../platform/http/reply.js';
-import type { Client, Endpoint } from '../endpoint.js';
+import type { KvService } from '../../service/kv-service.js';
+import type { Caller } from '../../service/operation.js';
+import type { ClaimCommand, ClaimResult } from '../../service/operations/claim.js';
+import { checkQueue, delayMsOf } from '../../service/queue-fields.js';
 import { formatVersion } from '../../service/versions.js';
+import { invalid, ttlMsOf } from '../../service/write.js';
+import type { Endpoint } from '../endpoint.js';
 import type { RequestHead } from '../http/request-head.js';
+import { parseQuery } from '../key-path.js';
 import type { SplitTarget } from '../key-path.js';
-import type { RangeServices } from '../streaming-services.js';
-import { resultOf, transactionOperation } from '../../service/store-operations.js';
-import { failureReply, json, replayedField, rowJson } from '../transactions/transaction-reply.js';
-import { parseClaim } from './claim-call.js';
-import type { ClaimCall } from './claim-call.js';
-import { ClaimLines } from './claim-lines.js';
+import { withWaited } from '../kv-reply.js';
+import { checkIdempotencyKey, decimalIn, rejectConditions } from '../request-fields.js';
+import { json, rejectionReply, replayedField, rowJson } from '../transactions/transaction-reply.js';
+import { waitIn } from '../watch/watch-call.js';
 
-const plain = { contentType: '', value: new Uint8Array(0), by: 0, min: null, max: null };
+const parameterNames = ['prefix', 'ttl', 'wait', 'maxAttempts', 'retryAfter', 'maxRetryAfter'];
 
-export class ClaimEndpoint implements Endpoint<ClaimCall> {
+export class ClaimEndpoint implements Endpoint<ClaimCommand> {
+  readonly executesCommands = true;
   readonly bodyBytesMax = 0;
-  private readonly lines: ClaimLines;
 
-  constructor(private readonly services: RangeServices & { limits: Limits }) {
-    this.lines = new ClaimLines(services);
-  }
+  constructor(private readonly service: KvService) {}
 
   bodyTooLarge(): KvorumError {
     return new KvorumError('unexpected-body', 'A claim takes no body.');
   }
 
-  accept(head: RequestHead, { query }: SplitTarget): ClaimCall {
-    return parseClaim(head, query);
+  accept(head: RequestHead, { query }: SplitTarget): ClaimCommand {
+    const parameters = parseQuery(query, parameterNames);
+    if (head.isChunked) throw this.bodyTooLarge();
+    rejectConditions(head);
+    const queue = Buffer.from(parameters.get('prefix') ?? '');
+    checkQueue(queue, 'prefix', null);
+    const ttl = decimalIn(parameters.get('ttl') ?? '30');
+    if (!(ttl > 0 && ttl <= claimSecondsMax))
+      throw invalid(
+        'malformed-query',
+        null,
+        `ttl must be a number of seconds above 0, up to ${claimSecondsMax}`,
+      );
+    const wait = parameters.get('wait');
+    return {
+      type: 'claim',
+      queue,
+      ttlMs: ttlMsOf(ttl, 'ttl', null),
+      waitMs: wait === undefined ? 0 : waitIn(wait),
+      policy: parsePolicy(parameters),
+      idempotencyKey: checkIdempotencyKey(head.idempotencyKey),
+    };
   }
 
   perform(
-    method: string,
-    call: ClaimCall,
+    _method: string,
+    command: ClaimCommand,
     _body: Uint8Array,
     respond: (reply: Reply) => void,
-    client: Client,
+    caller: Caller,
   ): void {
-    const { clock, metrics } = this.services;
-    if (call.waitMs === 0) {
-      const startedAt = clock.now();
-      return this.claim(call, client, (found) => {
-        const reply = found ?? nothingFree;
-        metrics.answered(method, reply.status, clock.now() - startedAt);
-        respond(reply);
-      });
-    }
-    this.lines.join({
-      call,
-      client,
-      ask: (done) => this.claim(call, client, done),
-      respond: (found, waitedMs) => {
-        const reply = found ?? nothingFree;
-        metrics.counted(method, reply.status);
-        const waited = ['Kvorum-Waited', (Math.floor(waitedMs) / 1_000).toFixed(3)];
-        respond({ ...reply, headers: [...reply.headers, ...waited] });
-      },
-    });
-  }
-
-  /** Null: there is no job that nobody holds. */
-  private claim(call: ClaimCall, client: Client, done: (reply: Reply | null) => void): void {
-    const { queue, ttlMs, idempotencyKey } = call;
-    const operations = [{ ...plain, type: 'claim', key: queue, by: ttlMs } as const];
-    this.transact({ operations }, idempotencyKey, (outcome) => {
-      const result = resultOf(outcome);
-      const [job] = result?.rows ?? [];
-      if (outcome.type !== 'applied' || job === undefined) return done(failureReply(outcome));
-      // An unscoped idempotency record has a checksum that can be forged, so it may name another queue.
-      if (!beginsWith(job.key, queue)) return done(problemReply('idempotency-key-reused', usedBefore));
-      if (outcome.replayed) return this.renewRepeated(call, job, done);
-      if (client.isGone && idempotencyKey === '') this.giveBack(job);
-      done(claimReply(job, ttlMs, outcome));
-    });
-  }
-
-  /** As of a lock: the first answer alone would tell a client that it holds what another may have by now. */
-  private renewRepeated(
-    { ttlMs }: ClaimCall,
-    { key, version }: TransactionRow,
-    done: (reply: Reply) => void,
-  ): void {
-    const operations = [{ ...plain, type: 'expire', key, by: ttlMs } as const];
-    const conditions = [{ key, version, exists: true }];
-    this.transact({ conditions, operations, reads: [key] }, '', (outcome) => {
-      const result = resultOf(outcome);
-      const [job] = result?.rows ?? [];
-      if (outcome.type === 'applied' && job !== undefined)
-        return done(claimReply(job, ttlMs, { ...outcome, replayed: true }));
-      const detail = 'The job was handed out by the first request, and is not held for it any more.';
-      const isOver = result?.outcome === 'condition';
-      done((isOver ? null : failureReply(outcome)) ?? problemReply('lease-over', detail));
-    });
-  }
-
-  /** Nobody would do it, and nobody else get it. */
-  private giveBack({ key, version }: TransactionRow): void {
-    const conditions = [{ key, version, exists: true }];
-    const operations = [{ ...plain, type: 'release', key } as const];
-    this.transact({ conditions, operations }, '', () => undefined);
-  }
-
-  private transact(
-    parts: Partial<Transaction>,
-    idempotencyKey: string,
-    done: (outcome: WriteOutcome) => void,
-  ): void {
-    const { store, limits, metrics } = this.services;
-    const transaction = { conditions: [], operations: [], reads: [], ...parts };
-    store.write(transactionOperation(transaction, idempotencyKey, limits), (outcome) => {
-      metrics.outcome('write', outcome);
-      done(outcome);
-    });
+    const format = (_command: ClaimCommand, result: ClaimResult) =>
+      withWaited(claimReply(command, result), result.waitedMs);
+    this.service.execute(caller, command, format, respond);
   }
 }
 
-const usedBefore = 'Nothing was applied: it was used before.';
-
-function beginsWith(key: Uint8Array, queue: Uint8Array): boolean {
-  return Buffer.compare(key.subarray(0, queue.length), queue) === 0;
+function parsePolicy(parameters: ReadonlyMap<string, string>): RetryPolicy {
+  const delayMs = (name: string) => {
+    const text = parameters.get(name);
+    return text === undefined ? undefined : delayMsOf(decimalIn(text), claimSecondsMax, name, null);
+  };
+  const attempts = parameters.get('maxAttempts') ?? String(defaultRetryPolicy.maxAttempts);
+  if (!/^\d+$/.test(attempts) || Number(attempts) > maxAttemptsLimit)
+    throw invalid(
+      'malformed-query',
+      null,
+      `maxAttempts must be an integer from 0 (no limit) to ${maxAttemptsLimit}`,
+    );
+  const retryAfterMs = delayMs('retryAfter') ?? defaultRetryPolicy.retryAfterMs;
+  const maxRetryAfterMs =
+    delayMs('maxRetryAfter') ?? Math.max(defaultRetryPolicy.maxRetryAfterMs, retryAfterMs);
+  return { maxAttempts: Number(attempts), retryAfterMs, maxRetryAfterMs };
 }
 
-const nothingFree: Reply = { status: 204, headers: [], body: Buffer.alloc(0) };
-
-function claimReply(
-  job: TransactionRow,
-  ttlMs: number,
-  outcome: Extract<WriteOutcome, { type: 'applied' }>,
-): Reply {
-  const tag = job.version === null ? [] : ['ETag', `"${formatVersion(job.version)}"`];
-  return json(200, { ...rowJson(job), heldFor: ttlMs / 1_000 }, [...tag, ...replayedField(outcome)]);
+function claimReply({ ttlMs }: ClaimCommand, result: ClaimResult): Reply {
+  if (result.type === 'empty') return { status: 204, headers: [], body: '' };
+  if (result.type === 'claimLost')
+    return problemReply(
+      'lease-over',
+      'An earlier attempt with this Idempotency-Key claimed a job, but that claim has ended.',
+    );
+  if (result.type !== 'applied') return rejectionReply(result);
+  const { job, attempt, version } = result;
+  const headers = ['ETag', `"${formatVersion(version)}"`, ...replayedField(result)];
+  return json(200, { ...rowJson(job), heldFor: ttlMs / 1_000, attempt }, headers);
 }

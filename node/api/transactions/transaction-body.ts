@@ -1,12 +1,12 @@
 /** Parses the body of a transaction request. */
 import { keyBytesMost } from '../../../core/limits.js';
 import type { Limits } from '../../../core/limits.js';
-import { queueBytesMax } from '../../../core/protocol/queue.js';
+import { delaySecondsMax } from '../../../core/protocol/queue.js';
 import { transactionItemsMax } from '../../../core/protocol/transaction.js';
-import { hasTag } from '../../../core/ring/hash.js';
 import type { Append } from '../../service/operations/append.js';
 import type { Increment } from '../../service/operations/increment.js';
 import type { TransactionCommand, TransactionWrite } from '../../service/operations/transaction.js';
+import { delayMsOf } from '../../service/queue-fields.js';
 import { keyIn, malformedBody, typeIn, valueIn } from '../../service/row-form.js';
 import { parseVersion } from '../../service/versions.js';
 import {
@@ -25,7 +25,7 @@ const fieldsByOp = {
   put: putFields,
   delete: deleteFields,
   increment: ['key', 'by', 'min', 'max', 'ttl', ...conditionFields],
-  append: ['key', 'value', 'base64', 'type'],
+  append: ['key', 'value', 'base64', 'type', 'delay'],
 };
 
 /** Returns the command that a body describes. Throws `KvorumError`. */
@@ -98,7 +98,12 @@ function parseIncrement(row: Fields, where: string, limits: Limits): Increment {
 
 function parseAppend(row: Fields, where: string, limits: Limits): Append {
   const key = keyIn(row, where, limits.keyBytesMax);
-  if (!hasTag(key) || key.length > queueBytesMax)
-    throw malformedBody(where, 'key names a queue, which has a {tag}, such as {jobs}/');
-  return { type: 'append', key, contentType: typeIn(row, where), value: valueIn(row, where, limits) };
+  const delayMs = row.delay === undefined ? 0 : delayMsOf(row.delay, delaySecondsMax, 'delay', where);
+  return {
+    type: 'append',
+    key,
+    delayMs,
+    contentType: typeIn(row, where),
+    value: valueIn(row, where, limits),
+  };
 }

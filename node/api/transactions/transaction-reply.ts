@@ -1,7 +1,6 @@
 /** Formats the results of transactions, and of the single-key commands that use one, as HTTP responses. */
 import { Buffer } from 'node:buffer';
 import type { ErrorCode } from '../../../core/errors.js';
-import type { WriteOutcome } from '../../../core/protocol/operation.js';
 import type { TransactionRow } from '../../../core/protocol/transaction.js';
 import { problem, problemReply } from '../../../platform/http/reply.js';
 import type { Reply } from '../../../platform/http/reply.js';
@@ -10,7 +9,6 @@ import type { IncrementCommand, IncrementResult } from '../../service/operations
 import type { ReleaseCommand, ReleaseResult } from '../../service/operations/release.js';
 import type { TransactionResult } from '../../service/operations/transaction.js';
 import { valueFields } from '../../service/row-form.js';
-import { evaluationOf } from '../../service/store-operations.js';
 import type { Rejected, TransactionFailure } from '../../service/store-operations.js';
 import { formatVersion } from '../../service/versions.js';
 import { causeTexts, errorCodeOf, receipt, textOf } from '../kv-reply.js';
@@ -37,12 +35,6 @@ export function rowJson({ key, version, contentType, value }: TransactionRow): o
 export function json(status: number, body: object, headers: readonly string[] = []): Reply {
   const all = ['Content-Type', 'application/json', ...headers];
   return { status, headers: all, body: Buffer.from(`${JSON.stringify(body)}\n`) };
-}
-
-/** Returns the error response for the outcome of a transaction, or null if it succeeded. */
-export function failureReply(outcome: WriteOutcome): Reply | null {
-  const evaluation = evaluationOf(outcome);
-  return evaluation.type === 'applied' || evaluation.type === 'unchanged' ? null : rejectionReply(evaluation);
 }
 
 /** Returns the error response for a failed transaction. */
@@ -96,5 +88,11 @@ export function appendReply(_command: unknown, result: AppendResult): Reply {
 export function releaseReply({ key, version }: ReleaseCommand, result: ReleaseResult): Reply {
   if (result.type !== 'applied' && result.type !== 'unchanged') return rejectionReply(result);
   const text = formatVersion(result.type === 'applied' ? result.version : version);
-  return json(200, { key: textOf(key), version: text }, ['ETag', `"${text}"`, ...replayedField(result)]);
+  const deadLetter = result.type === 'applied' ? result.deadLetter : null;
+  const body = {
+    key: textOf(deadLetter ?? key),
+    version: text,
+    ...(deadLetter === null ? {} : { deadLettered: true }),
+  };
+  return json(200, body, ['ETag', `"${text}"`, ...replayedField(result)]);
 }

@@ -3,6 +3,7 @@ import type { Need } from '../../../core/access/rights.js';
 import { rangeOfPrefix } from '../../../core/protocol/key-range.js';
 import type { TransactionOperation } from '../../../core/protocol/transaction.js';
 import type { Operation } from '../operation.js';
+import { checkQueue } from '../queue-fields.js';
 import { noArguments, runTransaction, unexpectedResult } from '../store-operations.js';
 import type { Applied, TransactionFailure } from '../store-operations.js';
 
@@ -12,6 +13,8 @@ export interface Append {
   key: Uint8Array;
   value: Uint8Array;
   contentType: string;
+  /** The time until the job can be claimed. */
+  delayMs: number;
 }
 
 export interface AppendCommand extends Append {
@@ -28,12 +31,13 @@ export function permissionsOfAppend({ key }: Append): Need[] {
 }
 
 /** Returns the transaction operations of an append. */
-export function operationsOfAppend({ key, value, contentType }: Append): TransactionOperation[] {
-  return [{ ...noArguments, type: 'append', key, value, contentType }];
+export function operationsOfAppend({ key, value, contentType, delayMs }: Append): TransactionOperation[] {
+  return [{ ...noArguments, type: 'append', key, value, contentType, by: delayMs }];
 }
 
 export const append: Operation<AppendCommand, AppendResult> = {
   access: 'write',
+  validate: ({ key }, where) => checkQueue(key, 'key', where),
   permissions: permissionsOfAppend,
 
   run(command, caller, context, done) {

@@ -1,8 +1,12 @@
-/** Releases a claimed job, so that it can be claimed again. */
+/** Ends the claim on a job without completing it. */
+import { keyText } from '../../../core/protocol/entry.js';
 import type { Version } from '../../../core/protocol/operation.js';
+import { originalJobKey } from '../../../core/protocol/queue.js';
+import { defaultRetryPolicy } from '../../../core/protocol/retry-policy.js';
+import type { TransactionOperation } from '../../../core/protocol/transaction.js';
 import type { Operation } from '../operation.js';
 import { noArguments, runTransaction } from '../store-operations.js';
-import type { Evaluation } from '../store-operations.js';
+import type { Applied, TransactionFailure } from '../store-operations.js';
 import { checkExpiringKey } from '../write.js';
 
 export interface ReleaseCommand {
@@ -10,33 +14,60 @@ export interface ReleaseCommand {
   key: Uint8Array;
   /** The version that the claim returned. */
   version: Version;
-  /** The time until the job can be claimed again. */
-  delayMs: number;
+  /**
+   * When the job is retried: after a number of milliseconds, after the claim's exponential `backoff`, or, with
+   * `cancel`, immediately and without counting this delivery as an attempt.
+   */
+  retry: number | 'backoff' | 'cancel';
   /** Empty if the request has none. */
   idempotencyKey: string;
 }
 
-/** `unchanged`: the job has the expected version, but was not claimed. */
-export type ReleaseResult = Evaluation;
+export type ReleaseResult =
+  /** `deadLetter` is the job's new key if this was its last attempt. */
+  | (Applied & { deadLetter: Uint8Array | null })
+  /** The job has the expected version, but was not claimed. */
+  | { type: 'unchanged' }
+  | TransactionFailure;
+
+const flag = Uint8Array.of(1);
+
+function operationOf({ key, retry }: ReleaseCommand): TransactionOperation {
+  if (retry === 'cancel') return { ...noArguments, type: 'release', key, value: flag };
+  // A 0.2.0 primary ignores the flag, and applies the fixed delay.
+  if (retry === 'backoff')
+    return { ...noArguments, type: 'defer', key, value: flag, by: defaultRetryPolicy.retryAfterMs };
+  return { ...noArguments, type: retry === 0 ? 'release' : 'defer', key, by: retry };
+}
 
 export const release: Operation<ReleaseCommand, ReleaseResult> = {
   access: 'write',
 
-  validate({ key, delayMs }, where) {
+  validate(command, where) {
     // A delay is stored as a claim, whose internal keys are longer than the key of the job.
-    if (delayMs > 0) checkExpiringKey(key, where);
+    if (operationOf(command).type === 'defer') checkExpiringKey(command.key, where);
   },
 
+  // A move to the dead-letter queue was authorized with the claim, which needs the whole queue.
   permissions: ({ key }) => [
     { verb: 'write', keys: key },
     { verb: 'read', keys: key },
   ],
 
-  run({ key, version, delayMs, idempotencyKey }, caller, context, done) {
-    const operations = [
-      { ...noArguments, type: delayMs === 0 ? 'release' : 'defer', key, by: delayMs } as const,
-    ];
+  run(command, caller, context, done) {
+    const { key, version, idempotencyKey } = command;
     const conditions = [{ key, version, exists: true }];
-    runTransaction({ conditions, operations, reads: [] }, idempotencyKey, caller, context, done);
+    const transaction = { conditions, operations: [operationOf(command)], reads: [] };
+    runTransaction(transaction, idempotencyKey, caller, context, (result) => {
+      if (result.type !== 'applied') return done(result);
+      const moved = result.rows[0]?.key;
+      done({ ...result, deadLetter: moved !== undefined && isDeadLetterOf(moved, key) ? moved : null });
+    });
   },
 };
+
+/** An unscoped idempotency record has a checksum that can be forged, so its row may be another client's. */
+function isDeadLetterOf(deadLetter: Uint8Array, job: Uint8Array): boolean {
+  const original = originalJobKey(deadLetter);
+  return original !== null && keyText(original) === keyText(job);
+}

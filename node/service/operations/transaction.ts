@@ -11,6 +11,7 @@ import type {
 } from '../../../core/protocol/transaction.js';
 import { tagOf } from '../../../core/ring/hash.js';
 import type { Operation } from '../operation.js';
+import { checkQueue } from '../queue-fields.js';
 import { malformedBody } from '../row-form.js';
 import { conditionsOf, noArguments, operationsOfPut, runTransaction } from '../store-operations.js';
 import type { Applied, Evaluated, TransactionFailure } from '../store-operations.js';
@@ -55,6 +56,7 @@ export const transaction: Operation<TransactionCommand, TransactionResult> = {
     for (const [index, write] of command.writes.entries()) {
       if (write.type === 'put') checkPut(write, `do ${index}`);
       else if (write.type === 'increment') checkIncrement(write, `do ${index}`);
+      else if (write.type === 'append') checkQueue(write.key, 'key', `do ${index}`);
     }
     checkKeys(command);
     checkCounts(command);
@@ -108,8 +110,9 @@ function checkKeys({ conditions, writes, reads }: TransactionCommand): void {
       'different-tags',
       'Nothing was applied: all keys need the same {tag}, such as {order-7}:state and {order-7}:cart.',
     );
-  if (new Set(writes.map(({ key }) => keyText(key))).size < writes.length)
-    throw malformedBody('do', 'it names a key twice');
+  // The key of an append is a queue, and each append writes a new key.
+  const written = writes.filter(({ type }) => type !== 'append').map(({ key }) => keyText(key));
+  if (new Set(written).size < written.length) throw malformedBody('do', 'it names a key twice');
 }
 
 /** Checks that the translated transaction and its result can be encoded. */

@@ -17,7 +17,7 @@ import type { Entry, EntryContent } from '../../../core/protocol/entry.js';
 import { parseDeadline } from '../../../core/protocol/expiry.js';
 import type { HistoryQuery, HistoryResult } from '../../../core/protocol/history.js';
 import { scopeOf } from '../../../core/protocol/idempotency.js';
-import { claimKey } from '../../../core/protocol/queue.js';
+import { claimKey, isJobOf } from '../../../core/protocol/queue.js';
 import { decodeTransaction } from '../../../core/protocol/transaction.js';
 import { evaluate, packed } from '../../../core/replication/primary/transactions.js';
 import { Queues } from '../../../core/replication/state/free-jobs.js';
@@ -230,7 +230,7 @@ export class MemoryStore implements Store {
       return claim !== undefined && parseDeadline(claim.value).version.seq === version.seq;
     };
     return [...this.rows]
-      .filter(([key, row]) => key.startsWith(queue) && !isHeld(key, row))
+      .filter(([key, row]) => isJobOf(queue, key) && !isHeld(key, row))
       .map(([key]) => key)
       .sort();
   }

@@ -160,7 +160,8 @@ const item = versioned.chain(([one, version]) =>
   ),
 );
 /** What is not here shows and changes no key. */
-const asked: Record<Exclude<Call['type'], 'import' | 'explain' | 'view'>, fc.Arbitrary<Asked>> = {
+// `redrive` needs dead-letter keys, which this key set lacks. The authorization matrix covers it.
+const asked: Record<Exclude<Call['type'], 'import' | 'explain' | 'view' | 'redrive'>, fc.Arbitrary<Asked>> = {
   get: fc
     .tuple(
       conditioned,

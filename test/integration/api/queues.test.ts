@@ -12,6 +12,7 @@ interface Job {
   value?: string;
   version?: string;
   heldFor?: number;
+  attempt?: number;
 }
 
 let api: RunningApi;
@@ -118,6 +119,10 @@ describe('a queue', () => {
     ['prefix={jobs}/&ttl=-1', 'malformed-query', 'ttl'],
     ['prefix={jobs}/&ttl=1000000000000', 'malformed-query', 'ttl'],
     ['prefix={jobs}/&ttl=86401', 'malformed-query', '86400'],
+    ['prefix={jobs}/&maxAttempts=1.5', 'malformed-query', 'maxAttempts'],
+    ['prefix={jobs}/&maxAttempts=1000001', 'malformed-query', 'maxAttempts'],
+    ['prefix={jobs}/&retryAfter=-1', 'malformed-query', 'retryAfter'],
+    ['prefix={jobs}/&maxRetryAfter=86401', 'malformed-query', 'maxRetryAfter'],
     ['prefix={jobs}/&wait=61', 'malformed-query', 'wait'],
     [`prefix={jobs}/${'x'.repeat(1_000)}`, 'malformed-query', 'prefix'],
     ['key={jobs}/', 'unknown-parameter', 'key'],
@@ -132,6 +137,10 @@ describe('a queue', () => {
     ['key=jobs/&append', {}, 400, 'malformed-key'],
     ['key={jobs}/&append=yes', {}, 400, 'malformed-query'],
     ['key={jobs}/&append&increment=1', {}, 400, 'malformed-query'],
+    ['key={jobs}/&append&delay=31536001', {}, 400, 'malformed-query'],
+    ['key={jobs}/&append&delay=', {}, 400, 'malformed-query'],
+    ['key={jobs}/1&release&delay=1', {}, 400, 'malformed-query'],
+    ['key={jobs}/1&release=later', { 'If-Match': '"3-1"' }, 400, 'malformed-query'],
     ['key={jobs}/1&release', {}, 428, 'condition-required'],
     ['key={jobs}/1&release', { 'If-Match': '*' }, 428, 'condition-required'],
   ])('refuses ?%s', async (query, headers, status, code) => {
@@ -177,6 +186,61 @@ describe('a queue', () => {
     const { key = '', version = '' } = await claim();
     await checkReply('POST', kvPath, await post(`/v1/kv/${key}?release=5`, { 'If-Match': `"${version}"` }));
     expect((await claim()).status).toBe(204);
+  });
+});
+
+describe('retries', () => {
+  async function bodyOf(path: string, response: Response): Promise<Record<string, string>> {
+    return JSON.parse(Buffer.from(await checkReply('POST', path, response)).toString()) as Record<
+      string,
+      string
+    >;
+  }
+  const release = async (
+    { key = '', version = '' }: Job,
+    mode: string,
+    headers: Record<string, string> = {},
+  ) =>
+    bodyOf(kvPath, await post(`/v1/kv/${key}?release=${mode}`, { 'If-Match': `"${version}"`, ...headers }));
+  const twice = 'prefix={jobs}/&maxAttempts=2&retryAfter=0';
+
+  it('dead-letters a job after its last attempt, and redrives it, once per idempotency key', async () => {
+    const key = await keyOf(await append('poison', { 'Content-Type': 'text/plain' }));
+    await release(await claim(twice), 'cancel');
+    expect(await release(await claim(twice), 'backoff')).not.toHaveProperty('deadLettered');
+    const last = await claim(twice, { 'Idempotency-Key': 'last' });
+    expect([last.attempt, await claim(twice, { 'Idempotency-Key': 'last' })]).toEqual([2, last]);
+    const dead = await release(last, 'backoff', { 'Idempotency-Key': 'fail' });
+    expect(dead).toMatchObject({ deadLettered: true });
+    expect(await release(last, 'backoff', { 'Idempotency-Key': 'fail' })).toEqual(dead);
+    expect((await claim()).status).toBe(204);
+    const redrive = (name: string) => post(`/v1/redrive?key=${dead.key}`, { 'Idempotency-Key': name });
+    await api.put(key, 'in the way');
+    expect(await problemIn('POST', '/v1/redrive', await redrive('a'))).toMatchObject({ status: 412 });
+    await api.fetch(`/v1/kv/${key}`, { method: 'DELETE' });
+    for (const name of ['b', 'b'])
+      expect(await bodyOf('/v1/redrive', await redrive(name))).toMatchObject({ key });
+    expect(await problemIn('POST', '/v1/redrive', await redrive('c'))).toMatchObject({ status: 404 });
+    expect(await claim()).toMatchObject({ key, value: 'poison', type: 'text/plain', attempt: 1 });
+  });
+
+  it.each(['', '{jobs}/1', 'jobs/~dead/1~1-1'])('rejects a redrive of "%s"', async (key) => {
+    const problem = await problemIn('POST', '/v1/redrive', await post(`/v1/redrive?key=${key}`));
+    expect(problem).toMatchObject({ status: 400, code: 'malformed-key' });
+  });
+
+  it('requires a current primary only for requests that release 0.2.0 would misinterpret', async () => {
+    const job = { op: 'append', key: '{jobs}/', value: 'x' };
+    const transact = (...writes: object[]) => post('/v1/txn', {}, JSON.stringify({ do: writes }));
+    await append('x');
+    await release(await claim(twice), 'backoff');
+    await transact(job, { ...job, key: '{jobs}other/' });
+    expect(api.store.writes.splice(0).map(({ capability }) => capability ?? '')).toEqual(['', '', '', '']);
+    await post('/v1/kv?key={jobs}/&append&delay=0.5', {}, 'x');
+    await transact({ ...job, delay: 1 });
+    await transact(job, job);
+    await post('/v1/redrive?key={jobs}/~dead/1~1-1');
+    expect(api.store.writes.map(({ capability }) => capability)).toEqual(['tx', 'tx', 'tx', 'tx']);
   });
 });
 

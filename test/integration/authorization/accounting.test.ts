@@ -1,7 +1,8 @@
 /** Rate limits and audit records under concurrency, revocation and streamed imports. */
 import { afterEach, beforeEach, describe, expect, it, jest } from '@jest/globals';
 import { encodeResult } from '../../../core/protocol/transaction.js';
-import { failureReply } from '../../../node/api/transactions/transaction-reply.js';
+import { rejectionReply } from '../../../node/api/transactions/transaction-reply.js';
+import { evaluationOf } from '../../../node/service/store-operations.js';
 import { admin, SecuredApi, serialize, until } from './secured-api.js';
 import type { HttpRequest } from './secured-api.js';
 
@@ -139,7 +140,8 @@ it('omits the row that an older primary returns when the owner of a dependent ke
     type: 'unchanged',
     result: encodeResult({ outcome: 'noOwner', numbers: [], rows }),
   } as const;
-  const reply = failureReply(outcome);
+  const evaluation = evaluationOf(outcome);
+  const reply = evaluation.type === 'rejected' ? rejectionReply(evaluation) : null;
   expect(reply?.status).toBe(412);
   expect(Buffer.from(reply?.body ?? '').toString()).not.toContain('canary');
 });

@@ -1,0 +1,42 @@
+/** The watchdog process (see `watchdog.ts`). It reads orders from stdin, which closes when the CLI exits. */
+import { createInterface } from 'node:readline';
+import { CommandProcesses } from './command-processes.js';
+import { maxGraceMs, monotonicMs } from './watchdog.js';
+import type { WatchdogOrder } from './watchdog.js';
+
+let order: WatchdogOrder | null = null;
+let timer: NodeJS.Timeout | undefined;
+
+async function stop({ command, killAt, isTerminated }: WatchdogOrder): Promise<void> {
+  order = null;
+  const deadline = Math.min(killAt ?? Infinity, monotonicMs() + maxGraceMs);
+  const processes = new CommandProcesses(command);
+  if (!isTerminated) processes.signal('SIGTERM');
+  processes.signal('SIGCONT');
+  await processes.reap(() => monotonicMs() >= deadline);
+}
+
+function stopIfDue(): void {
+  clearTimeout(timer);
+  const dueAt = (order?.isTerminated === true ? order.killAt : order?.terminateAt) ?? null;
+  if (order === null || dueAt === null) return;
+  const waitMs = dueAt - monotonicMs();
+  if (waitMs <= 0) void stop(order);
+  else scheduleCheck(waitMs);
+}
+
+/** The check runs after pending input has been read, so that it never acts on a superseded deadline. */
+function scheduleCheck(waitMs: number): void {
+  clearTimeout(timer);
+  timer = setTimeout(() => setImmediate(stopIfDue), Math.min(waitMs, 60_000));
+}
+
+createInterface({ input: process.stdin })
+  .on('line', (line) => {
+    order = JSON.parse(line) as WatchdogOrder | null;
+    scheduleCheck(0);
+  })
+  .on('close', () => {
+    clearTimeout(timer);
+    if (order !== null) void stop(order);
+  });

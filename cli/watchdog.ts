@@ -1,0 +1,53 @@
+/**
+ * The CLI's side of the watchdog: a separate process that stops the running command when the CLI cannot,
+ * because the CLI was killed (SIGKILL, a crash) or is suspended (SIGSTOP, Ctrl-Z) while its lock expires.
+ */
+import { spawn } from 'node:child_process';
+import path from 'node:path';
+import type { Writable } from 'node:stream';
+import type { CommandIdentity } from './command-processes.js';
+import { say } from './output.js';
+
+/** One line of the watchdog's input. It replaces the previous line; `null` means that no command is running. */
+export interface WatchdogOrder {
+  command: CommandIdentity;
+  /** When to send SIGTERM and SIGKILL, by {@link monotonicMs}; null if there is no deadline. */
+  terminateAt: number | null;
+  killAt: number | null;
+  /** Whether the CLI has already sent SIGTERM. */
+  isTerminated: boolean;
+}
+
+/** Maximum time between SIGTERM and SIGKILL when a lock or claim is lost or no longer renewed. */
+export const maxGraceMs = 2_000;
+
+let input: Writable | undefined;
+
+/** Returns the monotonic time in milliseconds. Unlike `performance.now()`, it is the same in all processes. */
+export function monotonicMs(): number {
+  return Number(process.hrtime.bigint() / 1_000_000n);
+}
+
+/** Sends an order to the watchdog. The first call starts it, and it exits when this process does. */
+export function instructWatchdog(order: WatchdogOrder | null): void {
+  input ??= startWatchdog();
+  input.write(`${JSON.stringify(order)}\n`);
+}
+
+function startWatchdog(): Writable {
+  const program = path.join(import.meta.dirname, 'watchdog-program.js');
+  // In its own session, it does not receive the signals that are sent to the CLI's process group.
+  const child = spawn(process.execPath, [program], {
+    detached: true,
+    stdio: ['pipe', 'ignore', 'ignore'],
+    windowsHide: true,
+  });
+  const restartWithNextOrder = () => {
+    if (input === child.stdin) input = undefined;
+  };
+  child.once('error', (error) => say(`cannot start the watchdog process: ${error.message}`));
+  child.once('exit', restartWithNextOrder);
+  child.stdin.on('error', restartWithNextOrder);
+  child.unref();
+  return child.stdin;
+}

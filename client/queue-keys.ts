@@ -1,0 +1,20 @@
+/** The layout of a queue's keys, as described in the API reference. */
+
+/** Follows the queue's prefix in the key of a dead-lettered job. */
+export const deadLetterSegment = '~dead/';
+
+const maxJobKeyBytes = 1_000;
+
+/** Returns whether a key that starts with `queue` is a job that a claim on that queue can deliver. */
+export function isJobOf(queue: string, key: string): boolean {
+  return (
+    !key.includes(deadLetterSegment, queue.length) && new TextEncoder().encode(key).length <= maxJobKeyBytes
+  );
+}
+
+/** Returns the key that a dead-lettered job had in its queue, or undefined for any other key. */
+export function originalJobKey(key: string): string | undefined {
+  const at = key.lastIndexOf(deadLetterSegment);
+  const rest = /^(.*)~[\da-z]+-[\da-z]+$/s.exec(key.slice(at + deadLetterSegment.length))?.[1];
+  return at < 0 || rest === undefined ? undefined : key.slice(0, at) + rest;
+}

@@ -1,0 +1,215 @@
+/** `work`: the consumer loop. It claims jobs, renews their claims while they run, and settles them. */
+import type { Collection } from './collection.js';
+import { AccessError, ConflictError, InvalidRequestError, UnsupportedError } from './errors.js';
+import { ask, storeOf, targetOf, valueIn } from './json-call.js';
+import { whileHeld } from './keeping.js';
+import type { Lock } from './lock.js';
+import { deadLetterSegment, isJobOf } from './queue-keys.js';
+import { defaultClaimTtl, maxClaimWaitMs, release, requestDelivery } from './queue.js';
+import type { ClaimedJob, Delivery, RetryOptions } from './queue.js';
+import { pause } from './time-limit.js';
+
+/** A job as a handler receives it. `signal` aborts before the claim can expire. */
+export interface Job<Value> extends ClaimedJob<Value>, Pick<Lock, 'signal' | 'remainingMs'> {}
+
+/** A job whose attempt has failed. `value` is undefined if it could not be decoded. */
+export interface FailedJob<Value> extends ClaimedJob<Value | undefined> {
+  /** Whether the job was moved to the dead-letter queue. */
+  readonly deadLettered: boolean;
+}
+
+export interface WorkOptions<Value> extends RetryOptions {
+  /** Number of jobs that are processed at the same time. @defaultValue 1 */
+  concurrency?: number | undefined;
+  /** Seconds until a job is delivered again if this process dies. @defaultValue 30 */
+  ttl?: number | undefined;
+  /** Resolves when the queue has no jobs left. Waits for jobs that are delayed, or claimed by others. */
+  untilEmpty?: boolean | undefined;
+  /** Stops claiming jobs. Jobs in progress run to completion. */
+  signal?: AbortSignal | undefined;
+  /** Called for each failed attempt, and without a job if a claim request fails. Logs by default. */
+  onError?: ((error: unknown, job: FailedJob<Value> | undefined) => void) | undefined;
+}
+
+/** Minimum interval between claim requests that return no job. */
+const minPollMs = 500;
+/** Interval at which `untilEmpty` checks whether other consumers have completed the remaining jobs. */
+const emptyCheckMs = 1_000;
+const maxRewrittenJobs = 1_000;
+/** Errors that a retry cannot fix. */
+const permanentErrors = [AccessError, InvalidRequestError, UnsupportedError];
+
+/**
+ * Processes the jobs of a queue until `signal` aborts. A job is deleted when its handler returns. If the
+ * handler throws, the job is retried with exponential backoff, and moves to the dead-letter queue after
+ * `maxAttempts`. Delivery is at least once, so handlers should be idempotent.
+ *
+ * A handler may settle the job itself, for example by deleting it in a transaction.
+ *
+ * @throws {@link AccessError} or {@link InvalidRequestError} if the server rejects the claim request.
+ * @example
+ * await work(kv, '{mails}/', (job) => send(job.value), { concurrency: 4, maxAttempts: 10 });
+ */
+export async function work<Value>(
+  collection: Collection<Value>,
+  queue: string,
+  handler: (job: Job<Value>) => unknown,
+  options: WorkOptions<Value> = {},
+): Promise<void> {
+  const { concurrency = 1, signal } = options;
+  if (!Number.isInteger(concurrency) || concurrency < 1) {
+    const facts = { code: 'malformed-request', applied: 'nothing' } as const;
+    throw new InvalidRequestError(`concurrency must be a positive integer, not ${concurrency}`, facts);
+  }
+  const consumer = new Consumer(collection, queue, handler, options);
+  // Each loop has its own signal, because Node.js warns when a signal has more than ten listeners.
+  const loops = Array.from({ length: concurrency }, () => new AbortController());
+  const stop = () => {
+    for (const loop of loops) loop.abort();
+  };
+  signal?.addEventListener('abort', stop);
+  if (signal?.aborted === true) stop();
+  const results = await Promise.allSettled(loops.map((loop) => consumer.run(loop.signal).finally(stop)));
+  signal?.removeEventListener('abort', stop);
+  for (const result of results) if (result.status === 'rejected') throw result.reason;
+}
+
+class Consumer<Value> {
+  /**
+   * Jobs whose handler stored a new value and then threw. That write ended the claim and reset the attempt
+   * count, so the server cannot delay the retry. This consumer does so when it next receives the job.
+   */
+  private readonly rewritten = new Map<string, { failures: number; needsBackoff: boolean }>();
+  private readonly onError: NonNullable<WorkOptions<Value>['onError']>;
+
+  constructor(
+    private readonly collection: Collection<Value>,
+    private readonly queue: string,
+    private readonly handler: (job: Job<Value>) => unknown,
+    private readonly options: WorkOptions<Value>,
+  ) {
+    this.onError = options.onError ?? logError;
+  }
+
+  /** Processes one job at a time until `signal` aborts, or until the queue is empty if that was requested. */
+  async run(signal: AbortSignal): Promise<void> {
+    const { ttl, maxAttempts, retryAfter, maxRetryAfter, untilEmpty = false } = this.options;
+    const isStopped = () => signal.aborted;
+    let isIdle = false;
+    while (!isStopped()) {
+      const startedAt = performance.now();
+      const idleWaitMs = isIdle ? emptyCheckMs : 0;
+      const waitMs = untilEmpty ? idleWaitMs : maxClaimWaitMs;
+      const options = { ttl, maxAttempts, retryAfter, maxRetryAfter, waitMs, signal };
+      let delivery: Delivery | undefined;
+      try {
+        delivery = await requestDelivery(this.collection, this.queue, options);
+        if (delivery === undefined && untilEmpty && !(await this.hasJobs(signal))) break;
+      } catch (error) {
+        if (isStopped()) break;
+        if (permanentErrors.some((kind) => error instanceof kind)) throw error;
+        this.onError(error, undefined);
+      }
+      isIdle = delivery === undefined;
+      if (delivery !== undefined) await this.process(delivery);
+      else if (performance.now() - startedAt < minPollMs)
+        await pause(minPollMs, signal).catch(() => undefined);
+    }
+  }
+
+  private async process(delivery: Delivery): Promise<void> {
+    if (await this.applyMissedBackoff(delivery)) return;
+    const { key, version } = delivery.job;
+    const { ttl = defaultClaimTtl } = this.options;
+    const what = `The claim on job ${JSON.stringify(key)}`;
+    const kept = {
+      token: version,
+      since: delivery.since,
+      locks: this.collection,
+      key,
+      what,
+      ttlMs: 1_000 * ttl,
+    };
+    const attempt: { claim?: Lock; value?: Value; hasReturned?: true } = {};
+    const handle = async (claim: Lock) => {
+      attempt.claim = claim;
+      const value = await valueIn(storeOf(this.collection), delivery.row);
+      attempt.value = value;
+      await this.handler({
+        ...delivery.job,
+        value,
+        remainingMs: claim.remainingMs,
+        // Each access checks the clock, which matters after synchronous work.
+        get signal() {
+          return claim.signal;
+        },
+      });
+      attempt.hasReturned = true;
+    };
+    // A conflict before the claim can have expired means that the job was deleted, released or rewritten.
+    const isSettled = (error: unknown) =>
+      (attempt.claim?.signal.reason as Error | undefined)?.cause instanceof ConflictError ||
+      (error instanceof ConflictError && (attempt.claim?.remainingMs() ?? 0) > 0);
+    try {
+      await whileHeld({ ...kept, signal: undefined }, handle, () => Promise.resolve());
+      await this.collection.delete(key, { ifMatch: version });
+    } catch (error) {
+      if (attempt.hasReturned !== true || !isSettled(error)) {
+        // An expiring claim counts as a failed attempt without a request, and the cluster may be unreachable.
+        const isLost = attempt.claim?.signal.aborted !== false;
+        const outcome = isLost ? undefined : await release(this.collection, delivery.job).catch(asError);
+        if (isSettled(outcome)) this.noteRewritten(key);
+        const deadLettered = outcome !== undefined && 'deadLettered' in outcome && outcome.deadLettered;
+        this.onError(error, { ...delivery.job, value: attempt.value, deadLettered });
+        return;
+      }
+    }
+    this.rewritten.delete(key);
+  }
+
+  private noteRewritten(key: string): void {
+    if (this.rewritten.size >= maxRewrittenJobs) this.rewritten.clear();
+    const failures = (this.rewritten.get(key)?.failures ?? 0) + 1;
+    this.rewritten.set(key, { failures, needsBackoff: true });
+  }
+
+  /** Releases a job with the backoff that it missed (see `rewritten`). Returns whether it did. */
+  private async applyMissedBackoff({ job }: Delivery): Promise<boolean> {
+    const known = this.rewritten.get(job.key);
+    if (known?.needsBackoff !== true) return false;
+    known.needsBackoff = false;
+    const { retryAfter = 1, maxRetryAfter = 900 } = this.options;
+    const delay = Math.min(maxRetryAfter, retryAfter * 2 ** Math.min(known.failures - 1, 32));
+    await release(this.collection, job, { delay }).catch(asError);
+    return true;
+  }
+
+  /** Returns whether the queue contains any job that is not dead-lettered. */
+  private async hasJobs(signal: AbortSignal): Promise<boolean> {
+    const store = storeOf(this.collection);
+    const prefix = store.prefix + this.queue;
+    let after: string | undefined;
+    do {
+      // The delimiter collapses the dead-letter queue into one row without a key.
+      const target = targetOf('/v1/keys', { prefix, delimiter: deadLetterSegment, limit: '10', after });
+      const call = { method: 'GET', target, field: 'keys', signal } as const;
+      const page = await ask<{ keys: { key?: string }[]; after?: string }>(store, call);
+      if (page.keys.some(({ key }) => key !== undefined && isJobOf(prefix, key))) return true;
+      ({ after } = page);
+    } while (after !== undefined);
+    return false;
+  }
+}
+
+function asError(error: unknown): Error {
+  return error as Error;
+}
+
+function logError(error: unknown, job: FailedJob<unknown> | undefined): void {
+  if (job === undefined) console.error('Cannot claim a job:', error);
+  else
+    console.error(
+      `Job ${job.key} failed in attempt ${job.attempt}${job.deadLettered ? ' and was dead-lettered' : ''}:`,
+      error,
+    );
+}

@@ -1,0 +1,94 @@
+/** `/v1/claim` and `/v1/redrive` in the OpenAPI specification. */
+import { claimSecondsMax } from '../../../core/protocol/queue.js';
+import { defaultRetryPolicy, maxAttemptsLimit } from '../../../core/protocol/retry-policy.js';
+import {
+  idempotencyKey,
+  problems,
+  query,
+  replayed,
+  requestId,
+  requiredEtag,
+  waited,
+  writing,
+} from './parts.js';
+
+const json = (schema: string) => ({
+  'application/json': { schema: { $ref: `#/components/schemas/${schema}` } },
+});
+const tagged = { type: 'string', pattern: '^[^{]*[{][^}]+[}]' };
+const seconds = { type: 'number', minimum: 0, maximum: claimSecondsMax };
+
+export const claimOperations = {
+  post: {
+    operationId: 'claimJob',
+    summary: 'Claims the first available job of a queue',
+    parameters: [
+      { ...query('prefix', 'The queue, such as `{jobs}/`.', tagged), required: true },
+      query('ttl', 'Seconds until the claim expires, unless it is renewed.', {
+        type: 'number',
+        exclusiveMinimum: 0,
+        maximum: claimSecondsMax,
+        default: 30,
+      }),
+      query('wait', 'Seconds to wait if no job is available.', { type: 'integer', minimum: 0, maximum: 60 }),
+      query('maxAttempts', 'Failed attempts after which the job is dead-lettered; 0 for no limit.', {
+        type: 'integer',
+        minimum: 0,
+        maximum: maxAttemptsLimit,
+        default: defaultRetryPolicy.maxAttempts,
+      }),
+      query(
+        'retryAfter',
+        'Seconds of backoff after the first attempt. It doubles with each further attempt.',
+        {
+          ...seconds,
+          default: defaultRetryPolicy.retryAfterMs / 1_000,
+        },
+      ),
+      query(
+        'maxRetryAfter',
+        'Maximum backoff in seconds. Defaults to 900, or to `retryAfter` if that is larger.',
+        seconds,
+      ),
+      idempotencyKey,
+      requestId,
+    ],
+    responses: {
+      '200': {
+        description: 'The job. `DELETE` with its version in `If-Match` completes it.',
+        headers: { ETag: requiredEtag, 'Idempotency-Replayed': replayed, 'Kvorum-Waited': waited },
+        content: json('Claimed'),
+      },
+      '204': { description: 'No job is available.', headers: { 'Kvorum-Waited': waited } },
+      ...writing,
+      ...problems('not-enabled', 'lease-over'),
+    },
+  },
+};
+
+export const redriveOperations = {
+  post: {
+    operationId: 'redriveJob',
+    summary: 'Moves a dead-lettered job back to its original key, and resets its attempt count',
+    parameters: [
+      {
+        ...query('key', 'A key in the dead-letter queue, which is the prefix `QUEUE~dead/`.', {
+          type: 'string',
+          pattern: `${tagged.pattern}[\\s\\S]*~dead/[\\s\\S]*~[0-9a-z]+-[0-9a-z]+$`,
+        }),
+        required: true,
+      },
+      idempotencyKey,
+      requestId,
+    ],
+    responses: {
+      '200': {
+        description: 'The job is in its queue again, under the returned key.',
+        headers: { ETag: requiredEtag, 'Idempotency-Replayed': replayed },
+        content: json('Receipt'),
+      },
+      ...writing,
+      ...problems('key-not-found'),
+    },
+  },
+};

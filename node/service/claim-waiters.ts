@@ -1,0 +1,175 @@
+/**
+ * Claims that wait for a job on this worker, in one FIFO list per queue. Each list has one watch. A new job
+ * wakes one waiter, which wakes the next if it got a job, so idle waiters cause no requests to the primary.
+ */
+import { keyText } from '../../core/protocol/entry.js';
+import { partitionOf } from '../../core/ring/hash.js';
+import type { Clock, Store, Timers, Watch, WatchSink } from '../ports.js';
+import type { Change } from '../watch/change.js';
+
+export interface WaitingClaim {
+  queue: Uint8Array;
+  waitMs: number;
+  caller: { readonly isGone: boolean; whenBarred(end: () => void): void };
+  /** Attempts the claim, and calls back once. `isEmpty` means that no job was available. */
+  attempt(done: (isEmpty: boolean) => void): void;
+  /** Called once, with the time between the arrival of the request and its last attempt. */
+  finish(waitedMs: number): void;
+}
+
+interface Waiter extends WaitingClaim {
+  startedAt: number;
+  attemptedAt: number;
+  isAttempting: boolean;
+  /** The attempt in flight is the last one. */
+  isLast: boolean;
+  cancelTimer: () => void;
+}
+
+interface Dependencies {
+  store: Pick<Store, 'ring' | 'watch'>;
+  clock: Clock;
+  timers: Timers;
+}
+
+/** Disconnected waiters are removed when a list reaches this length, and again whenever it has doubled. */
+const minSweepLength = 64;
+
+export class ClaimWaiters {
+  private readonly lists = new Map<string, WaitList>();
+
+  constructor(private readonly dependencies: Dependencies) {}
+
+  /** Attempts a claim until it gets a job, fails or times out. */
+  add(claim: WaitingClaim): void {
+    const name = keyText(claim.queue);
+    let list = this.lists.get(name);
+    if (list === undefined) {
+      list = new WaitList(claim.queue, this.dependencies, () => this.lists.delete(name));
+      this.lists.set(name, list);
+    }
+    list.add(claim);
+  }
+}
+
+class WaitList implements WatchSink {
+  private readonly waiters: Waiter[] = [];
+  private watch: Watch | null = null;
+  /** Jobs became available while every waiter had an attempt in flight. */
+  private hasMore = false;
+  private sweepAt = minSweepLength;
+
+  constructor(
+    private readonly queue: Uint8Array,
+    private readonly dependencies: Dependencies,
+    private readonly onEmpty: () => void,
+  ) {}
+
+  add(claim: WaitingClaim): void {
+    const { clock, timers } = this.dependencies;
+    const now = clock.now();
+    const waiter: Waiter = {
+      ...claim,
+      startedAt: now,
+      attemptedAt: now,
+      isAttempting: false,
+      isLast: false,
+      cancelTimer: timers.after(claim.waitMs, () => this.attemptLast(waiter)),
+    };
+    claim.caller.whenBarred(() => this.stop(waiter));
+    this.waiters.push(waiter);
+    if (this.waiters.length > this.sweepAt) this.sweep();
+    this.wake(1);
+  }
+
+  changes(changes: readonly Change[]): boolean {
+    this.wake(changes.filter(({ kind, isClaimed }) => kind === 'put' && !isClaimed).length);
+    return true;
+  }
+
+  /** Retries, because the watch does not report changes between the first attempt and its start. */
+  live(): boolean {
+    this.wake(1);
+    return true;
+  }
+
+  gone(): void {
+    this.watch = null;
+    this.startWatch();
+  }
+
+  /** Completes all claims, so that their clients can try another worker. */
+  ended(): void {
+    this.watch = null;
+    for (const waiter of [...this.waiters]) this.attemptLast(waiter);
+  }
+
+  /** Starts an attempt for the first `count` idle waiters. */
+  private wake(count: number): void {
+    let left = count;
+    for (const waiter of [...this.waiters]) {
+      if (left === 0) return;
+      if (waiter.isAttempting) continue;
+      if (waiter.caller.isGone) {
+        this.finish(waiter);
+        continue;
+      }
+      this.attempt(waiter);
+      left -= 1;
+    }
+    if (left > 0) this.hasMore = true;
+  }
+
+  private attempt(waiter: Waiter): void {
+    waiter.isAttempting = true;
+    waiter.attemptedAt = this.dependencies.clock.now();
+    waiter.attempt((isEmpty) => {
+      waiter.isAttempting = false;
+      if (!isEmpty || waiter.isLast) this.finish(waiter);
+      const mayBeMore = !isEmpty || this.hasMore;
+      this.hasMore = false;
+      if (mayBeMore) this.wake(1);
+      if (this.waiters.length > 0 && this.watch === null) this.startWatch();
+    });
+  }
+
+  private startWatch(): void {
+    const { store } = this.dependencies;
+    const ring = store.ring();
+    if (ring === null) return;
+    const watched = [{ text: keyText(this.queue), isPrefix: true }];
+    const partitions = [partitionOf(this.queue, ring.partitionCount)];
+    this.watch = store.watch({ watched, partitions, since: null }, this);
+    this.watch.start();
+  }
+
+  /** Claims once more, because a silent watch does not prove that the queue is empty. */
+  private attemptLast(waiter: Waiter): void {
+    waiter.isLast = true;
+    if (!waiter.isAttempting && !waiter.caller.isGone) this.attempt(waiter);
+    else this.stop(waiter);
+  }
+
+  private stop(waiter: Waiter): void {
+    waiter.isLast = true;
+    if (!waiter.isAttempting) this.finish(waiter);
+  }
+
+  private sweep(): void {
+    const disconnected = this.waiters.filter(({ caller, isAttempting }) => caller.isGone && !isAttempting);
+    for (const waiter of disconnected) this.finish(waiter);
+    this.sweepAt = Math.max(minSweepLength, 2 * this.waiters.length);
+  }
+
+  private finish(waiter: Waiter): void {
+    const index = this.waiters.indexOf(waiter);
+    if (index < 0) return;
+    this.waiters.splice(index, 1);
+    waiter.cancelTimer();
+    waiter.finish(waiter.attemptedAt - waiter.startedAt);
+    if (this.waiters.length > 0) return;
+    this.watch?.stop();
+    this.watch = null;
+    this.onEmpty();
+  }
+}

@@ -1,0 +1,126 @@
+/** Claims the first available job of a queue, and optionally waits for one. */
+import { keyText } from '../../../core/protocol/entry.js';
+import { rangeOfPrefix } from '../../../core/protocol/key-range.js';
+import { encodeRetryPolicy } from '../../../core/protocol/retry-policy.js';
+import type { RetryPolicy } from '../../../core/protocol/retry-policy.js';
+import type { TransactionRow } from '../../../core/protocol/transaction.js';
+import type { Waited } from '../key-wait.js';
+import type { Caller, Operation, OperationContext } from '../operation.js';
+import { checkQueue } from '../queue-fields.js';
+import { noArguments, runTransaction, unexpectedResult } from '../store-operations.js';
+import type { Applied, TransactionFailure } from '../store-operations.js';
+import { release } from './release.js';
+
+export interface ClaimCommand {
+  type: 'claim';
+  queue: Uint8Array;
+  /** The duration of the claim. */
+  ttlMs: number;
+  /** How long to wait if no job is available. */
+  waitMs: number;
+  policy: RetryPolicy;
+  /** Empty if the request has none. */
+  idempotencyKey: string;
+}
+
+/** `attempt` is undefined if the primary runs release 0.2.0, which does not count deliveries. */
+type Claimed = Applied & { job: TransactionRow; attempt: number | undefined };
+
+/** `claimLost`: an earlier attempt of this request claimed a job, and that claim has ended. */
+type Outcome = Claimed | { type: 'empty' } | { type: 'claimLost' } | TransactionFailure;
+
+export type ClaimResult = Waited<Outcome>;
+
+export const claim: Operation<ClaimCommand, ClaimResult> = {
+  access: 'write',
+
+  validate: ({ queue }, where) => checkQueue(queue, 'prefix', where),
+
+  // A claim can return and rewrite any job. The dead-letter queue is within the same prefix.
+  permissions: ({ queue }) => [
+    { verb: 'read', keys: rangeOfPrefix(queue) },
+    { verb: 'write', keys: rangeOfPrefix(queue) },
+  ],
+
+  run(command, caller, context, done) {
+    const { queue, waitMs } = command;
+    if (waitMs === 0) return attemptClaim(command, caller, context, done);
+    let last: Outcome = { type: 'empty' };
+    context.claimWaiters.add({
+      ...{ queue, waitMs, caller },
+      attempt: (attempted) =>
+        attemptClaim(command, caller, context, (outcome) => {
+          last = outcome;
+          attempted(outcome.type === 'empty');
+        }),
+      finish: (waitedMs) => done({ ...last, waitedMs }),
+    });
+  },
+};
+
+function attemptClaim(
+  command: ClaimCommand,
+  caller: Caller,
+  context: OperationContext,
+  done: (outcome: Outcome) => void,
+): void {
+  const { queue, ttlMs, policy, idempotencyKey } = command;
+  const operation = {
+    ...noArguments,
+    type: 'claim',
+    key: queue,
+    by: ttlMs,
+    value: encodeRetryPolicy(policy),
+  } as const;
+  runTransaction(
+    { conditions: [], operations: [operation], reads: [] },
+    idempotencyKey,
+    caller,
+    context,
+    (result) => {
+      if (result.type !== 'applied') return done(result.type === 'unchanged' ? { type: 'empty' } : result);
+      const [job] = result.rows;
+      if (job === undefined) return done(unexpectedResult);
+      // An unscoped idempotency record has a checksum that can be forged, so it may name another queue.
+      if (!keyText(job.key).startsWith(keyText(queue)))
+        return done({
+          type: 'notApplied',
+          reason: 'idempotencyConflict',
+          detail: 'the idempotency key was used before',
+        });
+      const claimed = { ...result, job, attempt: result.numbers[0] };
+      if (result.replayed) return renewReplayed(claimed, ttlMs, caller, context, done);
+      // Without an idempotency key, a disconnected client cannot recover the job by retrying.
+      if (caller.isGone && idempotencyKey === '') {
+        const cancel = {
+          type: 'release',
+          key: job.key,
+          version: result.version,
+          retry: 'cancel',
+          idempotencyKey,
+        } as const;
+        release.run(cancel, caller, context, () => undefined);
+      }
+      done(claimed);
+    },
+  );
+}
+
+/** Renews a replayed claim and reads its job. The stored result alone could report a claim that has expired. */
+function renewReplayed(
+  first: Claimed,
+  ttlMs: number,
+  caller: Caller,
+  context: OperationContext,
+  done: (outcome: Outcome) => void,
+): void {
+  const { key, version } = first.job;
+  const operations = [{ ...noArguments, type: 'expire', key, by: ttlMs } as const];
+  const transaction = { conditions: [{ key, version, exists: true }], operations, reads: [key] };
+  runTransaction(transaction, '', caller, context, (result) => {
+    if (result.type === 'notApplied') return done({ type: 'unknown', reason: result.detail });
+    if (result.type === 'unknown') return done(result);
+    const job = result.type === 'applied' ? result.rows[0] : undefined;
+    done(job === undefined ? { type: 'claimLost' } : { ...first, job });
+  });
+}

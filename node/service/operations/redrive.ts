@@ -1,0 +1,55 @@
+/** Moves one dead-lettered job back to its queue. */
+import { originalJobKey } from '../../../core/protocol/queue.js';
+import type { Operation } from '../operation.js';
+import { evaluationOf, noArguments, transactionOperation, unexpectedResult } from '../store-operations.js';
+import type { Applied, StoreFailure } from '../store-operations.js';
+import { invalid } from '../write.js';
+
+export interface RedriveCommand {
+  type: 'redrive';
+  /** The job's key in the dead-letter queue. */
+  key: Uint8Array;
+  /** Empty if the request has none. */
+  idempotencyKey: string;
+}
+
+/** `job` is the restored key. `blocked`: that key exists, or the job is a dependent key or an owner. */
+export type RedriveResult =
+  (Applied & { job: Uint8Array }) | { type: 'absent' } | { type: 'blocked' } | StoreFailure;
+
+function targetOf(key: Uint8Array): Uint8Array {
+  const original = originalJobKey(key);
+  if (original !== null) return original;
+  throw invalid('malformed-key', null, 'key must be a key in a dead-letter queue, which is QUEUE~dead/');
+}
+
+export const redrive: Operation<RedriveCommand, RedriveResult> = {
+  access: 'write',
+
+  validate: ({ key }) => void targetOf(key),
+
+  // The move discloses the value under the new key, and the result shows whether that key exists.
+  permissions: ({ key }) => [
+    { verb: 'read', keys: key },
+    { verb: 'delete', keys: key },
+    { verb: 'read', keys: targetOf(key) },
+    { verb: 'write', keys: targetOf(key) },
+  ],
+
+  run({ key, idempotencyKey }, caller, context, done) {
+    const operations = [{ ...noArguments, type: 'redrive', key } as const];
+    const operation = transactionOperation(
+      { conditions: [], operations, reads: [] },
+      idempotencyKey,
+      context.limits,
+    );
+    operation.headOnly = true;
+    context.write(caller, operation, (outcome) => {
+      const result = evaluationOf(outcome);
+      if (result.type === 'applied') done({ ...result, job: targetOf(key) });
+      else if (result.type === 'rejected')
+        done({ type: result.rows?.[0]?.version === null ? 'absent' : 'blocked' });
+      else done(result.type === 'unchanged' ? unexpectedResult : result);
+    });
+  },
+};

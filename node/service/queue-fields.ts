@@ -1,0 +1,29 @@
+/** Validates the fields that queue commands have in common. */
+import { queueBytesMax } from '../../core/protocol/queue.js';
+import { hasTag } from '../../core/ring/hash.js';
+import { invalid, ttlMsOf } from './write.js';
+
+/**
+ * Throws `KvorumError` unless a name is valid for a queue. It needs a tag, which keeps all jobs in one partition.
+ *
+ * @param field - The parameter or field that contains the name.
+ */
+export function checkQueue(queue: Uint8Array, field: 'key' | 'prefix', where: string | null): void {
+  const code = field === 'key' ? 'malformed-key' : 'malformed-query';
+  if (queue.includes(0)) throw invalid(code, where, `${field} contains a zero byte`);
+  if (!hasTag(queue))
+    throw invalid(
+      code,
+      where,
+      `${field} must be a queue with a {tag}, such as {jobs}/ (curl needs -g to keep the braces)`,
+    );
+  if (queue.length > queueBytesMax)
+    throw invalid(code, where, `${field}: the name of a queue is at most ${queueBytesMax} bytes long`);
+}
+
+/** Converts a delay of 0 to `maxSeconds` to milliseconds, rounding up. Throws `KvorumError` for other values. */
+export function delayMsOf(seconds: unknown, maxSeconds: number, field: string, where: string | null): number {
+  if (typeof seconds === 'number' && seconds >= 0 && seconds <= maxSeconds)
+    return seconds === 0 ? 0 : ttlMsOf(seconds, field, where);
+  throw invalid('malformed-query', where, `${field} must be a number of seconds from 0 to ${maxSeconds}`);
+}
