@@ -1,7 +1,8 @@
 /**
- * What the controller orders of the workers that make a backup, and what they report. A backup belongs to one
- * stream of one controller: when that ends, the worker drops what it has, and the controller gives its
- * partitions to others.
+ * Wire format of the controller's full backup commands and of the workers' reports.
+ *
+ * A backup session is bound to one controller connection. When the connection closes, the worker discards its
+ * session state and the controller reassigns its partitions to other workers.
  */
 import { identifier, messageBytesMax, partition } from '../protocol/message-fields.js';
 import { ascii, bytes, list, optional, position, struct, tagged, time, u32, word } from '../protocol/wire.js';
@@ -11,14 +12,14 @@ const partitionsMax = 65_536;
 const filesMax = 1_000_000;
 const partitions = list(partition, partitionsMax);
 const place = {
-  /** One backup of one controller. */
+  /** ID of the backup session, which belongs to one controller. */
   run: identifier,
-  /** A `TargetSpec` as JSON in ASCII. */
+  /** The backup target: a `TargetSpec` serialized as ASCII JSON. */
   target: ascii(4_096),
-  /** Of this life of the store, within the target. */
+  /** Directory of this cluster incarnation, relative to the target. */
   folder: ascii(512),
 };
-/** Of the backup. */
+/** Backup ID. */
 const id = ascii(64);
 
 const file = struct({
@@ -31,19 +32,20 @@ const file = struct({
   seq: position,
 });
 
-/** Write the rows of these partitions, and from now on what is committed in them. */
+/** Command to write the rows of these partitions, and every entry committed in them from now on. */
 const archive = struct({ ...place, id, partitions });
 /**
- * Write what was committed up to these positions, which may be ahead of this replica. 0: up to what it has.
+ * Command to write the committed entries up to the given positions, which may be ahead of the worker's
+ * replica. A `seq` of 0 means the replica's current position.
  */
 const finish = struct({
   run: identifier,
   round: u32,
   items: list(struct({ partition, seq: position }), partitionsMax),
 });
-/** See whether these files lie there as they should, then write the manifest. */
+/** Command to check that the files listed in the manifest exist in the target, then write the manifest. */
 const publish = struct({ ...place, id, manifest: bytes(messageBytesMax) });
-/** It is over: forget it. */
+/** Command to end the session and discard its state. */
 const end = struct({ run: identifier });
 const counts = { last: u32, hourly: u32, daily: u32, weekly: u32, monthly: u32, yearly: u32 };
 /** Lists the backups of this cluster incarnation. Only controllers that predate `prune` set `keep`. */
@@ -72,20 +74,22 @@ export const backupOrderCodec = tagged({ archive, finish, publish, end, survey, 
 export type BackupOrder = Decoded<typeof backupOrderCodec>;
 export type BackupOrderOf<T extends BackupOrder['type']> = Extract<BackupOrder, { type: T }>;
 
-/** All files with rows of one partition. */
+/** Reports that all rows of a partition are written, and lists the files that contain them. */
 const archived = struct({ run: identifier, partition, files: list(file, filesMax) });
-/** They have to be read anew, here or elsewhere. */
+/** Reports that these partitions failed and must be read again, by this worker or another. */
 const lost = struct({ run: identifier, partitions, reason: ascii(512) });
-/** How far what was committed is written, and all files that it is in. */
+/** Response to `finish`: the positions up to which entries are written, and all files that contain them. */
 const finished = struct({
   run: identifier,
   round: u32,
   items: list(struct({ partition, epoch: position, seq: position }), partitionsMax),
   files: list(file, filesMax),
 });
-/** `reason`: why there is no manifest; '' if there is. */
+/** Response to `publish`. `reason` explains why the manifest was not written, and is '' on success. */
 const published = struct({ run: identifier, reason: ascii(512) });
-/** What the newest backups are. `reason`: why nobody can tell; '' if this is all. */
+/**
+ * Response to `survey` and `prune`: the latest backups. `reason` explains a failure, and is '' on success.
+ */
 const surveyed = struct({
   run: identifier,
   reason: ascii(512),
@@ -101,7 +105,7 @@ const surveyed = struct({
     }),
     10_000,
   ),
-  /** Whose manifests were deleted. */
+  /** IDs of the backups whose manifests were deleted. */
   expired: list(id, 10_000),
 });
 
@@ -112,7 +116,7 @@ export type BackupSummary = BackupReportOf<'surveyed'>['backups'][number];
 
 const reasonMax = 512;
 
-/** As a message can carry it. */
+/** Makes `reason` fit into a report: replaces all but printable ASCII with `?` and truncates it. */
 export function reasonText(reason: string): string {
   return reason.replace(/[^ -~]/g, '?').slice(0, reasonMax);
 }

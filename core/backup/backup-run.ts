@@ -1,12 +1,13 @@
 /**
- * One backup, as the controller makes it: who archives what, when the mark is taken, and when it counts. It
- * decides alone; its shell sends the orders and brings the reports.
+ * Controller-side state machine for one full backup. It assigns partitions to workers, takes the consistent
+ * cut and decides the outcome. It performs no I/O: the caller sends its commands and delivers the reports.
  *
- *   archiving --all rows written--> marking --mark--> finishing --up to the mark--> publishing --> good
- *       ^                              |                  |                                  \--> partial
- *       +------- a worker is lost, or has a gap ----------+        deadline, refusal: --> failed
+ *   archiving --all rows written--> taking cut --cut--> finishing --written up to cut--> publishing --> Good
+ *       ^                               |                   |                                     \--> Partial
+ *       +-- worker disconnects, or its log has a gap -------+           deadline, publish error: --> Failed
  *
- * `Good`, `Partial` and `Failed` are final: what comes late changes nothing, and the next backup begins anew.
+ * `Good`, `Partial` and `Failed` are final. Late reports are ignored, and the next backup starts from
+ * scratch.
  */
 import type { WorkerId } from '../ring/ring-record.js';
 import { highestCount } from '../ring/epoch-values.js';
@@ -19,20 +20,20 @@ import type { Mark, MarkedPosition } from './mark.js';
 import { candidatesFor, shareOut } from './sources.js';
 import type { SourceFacts } from './sources.js';
 
-/** Takes the mark while it is asked in every tick, and begins anew when it was told to. */
+/** Takes a consistent cut. `begin` starts or restarts it, and `tick` must then be called on every tick. */
 export interface MarkTaker {
   begin(now: number): void;
   tick(now: number): Mark | 'waiting' | { refused: string };
 }
 
 export interface BackupRunOptions {
-  /** Of the backup, see `backupIdOf`. */
+  /** Backup ID. See `backupIdOf`. */
   id: string;
-  /** Differs from that of any other. */
+  /** Unique ID of this backup session. */
   run: string;
-  /** A `TargetSpec` as JSON in ASCII. */
+  /** The backup target: a `TargetSpec` serialized as ASCII JSON. */
   target: string;
-  /** Of this life of the store. */
+  /** Directory of this cluster incarnation, relative to the target. */
   folder: string;
   release: string;
   clusterId: string;
@@ -40,7 +41,7 @@ export interface BackupRunOptions {
   begunAtMs: number;
   keepUntilMs: number;
   encryption?: Pick<Manifest, 'recipients'>;
-  /** By the monotonic clock. */
+  /** Monotonic time at which the backup fails if it has not completed, in milliseconds. */
   deadline: number;
   mark: MarkTaker;
 }
@@ -50,18 +51,19 @@ export type BackupPhase = 'Running' | 'Checking' | 'Good' | 'Partial' | 'Failed'
 export interface BackupProgress {
   id: string;
   phase: BackupPhase;
-  /** One sentence; '' if all is well. */
+  /** Message that describes the latest problem, or '' if there is none. */
   reason: string;
   begunAtMs: number;
-  /** 0 while it is under way. */
+  /** Wall-clock completion time, or 0 while the backup is in progress. */
   endedAtMs: number;
-  /** The instant that it shows; null if there is none yet. */
+  /** Wall-clock time of the consistent cut, or null if none has been taken yet. */
   markMs: number | null;
   partitions: number;
   archived: number;
   bytes: number;
 }
 
+/** A backup command and the worker to send it to. */
 export interface SentOrder {
   worker: WorkerId;
   order: BackupOrder;
@@ -71,29 +73,36 @@ interface Part {
   state: 'waiting' | 'asked' | 'archived' | 'finished' | 'missing';
   worker: WorkerId | null;
   waitingSince: number;
-  /** Who failed at it. */
+  /** Workers that have failed to back up this partition. */
   readonly failed: Set<WorkerId>;
   failures: number;
-  /** The first time; null if nobody did. */
+  /** Monotonic time of the first failure, or null if there was none. */
   failingSince: number | null;
   files: BackupFile[];
   position: MarkedPosition | null;
-  /** Finished, and nobody can add to it any more: of no use for a later mark. */
+  /** Whether the worker dropped the partition after finishing it, so its files cannot reach a later cut. */
   isCut: boolean;
 }
 
-/** Without a primary for so long, a partition is read from whoever has it; without anybody, left out. */
+/**
+ * Time to wait for a partition's primary. After that the partition is read from any replica, or omitted from
+ * the backup if no replica is available.
+ */
 const patienceMs = 60_000;
-/** So often, and for so long: a target may be away, or too slow for what clients write just then. */
+/**
+ * A partition is omitted only after more than `failuresMax` failures that span at least `failingMs`, because
+ * the target may be temporarily unreachable or too slow for the current write load.
+ */
 const failuresMax = 8;
 const failingMs = 1_800_000;
-/** That many in a row are tried at once, by others; then there is a pause, twice as long each time. */
+/** Number of immediate attempts, preferably on different workers, before exponential backoff starts. */
 const promptTries = 3;
 const pauseMs = 1_000;
 const pauseMsMax = 60_000;
-/** A replica that has not come up to the mark by then is cut off, or hangs. */
+/** Time for a replica to reach the cut. After that it is assumed to be disconnected or hung. */
 const finishMs = 600_000;
 
+/** Coordinates one full backup from the first assignment to the manifest. */
 export class BackupRun {
   private readonly parts: Part[];
   private phase: BackupPhase = 'Running';
@@ -101,17 +110,17 @@ export class BackupRun {
   private endedAtMs = 0;
   private marking = false;
   private mark: Mark | null = null;
-  /** Why there will be none; '' while there may be. */
+  /** Reason why the backup will have no consistent cut, or '' while one is still possible. */
   private noMark = '';
-  /** Whoever archived something is adding what was committed up to the mark, or has. */
+  /** Whether the `finish` commands for the current cut have been sent. */
   private finishing = false;
   private finishingSince = 0;
-  /** Of such orders: an answer to an earlier one says nothing. */
+  /** Number of the current round of `finish` commands. Responses to earlier rounds are ignored. */
   private round = 0;
   private publisher: WorkerId | null = null;
   private manifest: Manifest | null = null;
   private readonly tails = new Map<WorkerId, BackupFile[]>();
-  /** Everybody who was ever asked for something. */
+  /** All workers that were sent a command in this session. */
   private readonly involved = new Set<WorkerId>();
   private orders: SentOrder[] = [];
 
@@ -142,7 +151,11 @@ export class BackupRun {
     };
   }
 
-  /** To be called a few times a second. `facts`: null while there is no ring that can be acted on. */
+  /**
+   * Advances the backup and returns the commands to send. Call it a few times per second.
+   *
+   * @param facts - The cluster state, or null if the controller has no usable ring.
+   */
   tick(now: number, wallMs: number, facts: SourceFacts | null): SentOrder[] {
     if (this.isOver) return [];
     if (now >= this.options.deadline) this.end('Failed', this.lateReason(), wallMs);
@@ -214,7 +227,7 @@ export class BackupRun {
     else this.mark = found;
   }
 
-  /** Whoever archived something adds what was committed from there to the mark. */
+  /** Commands each worker to write the entries of its partitions that were committed up to the cut. */
   private finishParts(now: number): void {
     this.finishing = true;
     this.finishingSince = now;
@@ -272,7 +285,9 @@ export class BackupRun {
     };
   }
 
-  /** Of a worker's later entries only those partitions count that it archived. */
+  /**
+   * Returns the files of the backup. A worker's tail files count only for the partitions that it finished.
+   */
   private files(): BackupFile[] {
     const own = new Map<WorkerId, number[]>();
     this.parts.forEach(({ worker, state }, partition) => {
@@ -329,10 +344,10 @@ export class BackupRun {
     else this.end('Partial', this.manifest.reason, wallMs);
   }
 
-  /** Its stream has ended: it has forgotten all of it. */
+  /** Handles a closed connection. The worker has discarded its session state. */
   disconnected(worker: WorkerId, now: number): void {
     if (this.isOver) return;
-    // The manifest may be there or not: it is written again, by another, and says the same.
+    // The manifest may or may not have been written. Another worker writes it again, which is safe.
     if (this.publisher === worker) this.publisher = null;
     this.parts.forEach((_, partition) => this.lost(partition, worker, now, `${worker} was lost.`));
   }
@@ -360,7 +375,7 @@ export class BackupRun {
     part.state = isHopeless ? 'missing' : 'waiting';
   }
 
-  /** What is read from now on is newer than the mark that there was. */
+  /** Discards the current cut, because rows that are read from now on may be newer than it. */
   private beginMarkAnew(now: number): void {
     this.marking = false;
     this.mark = null;
@@ -372,7 +387,7 @@ export class BackupRun {
     }
   }
 
-  /** Nobody wants it any more. */
+  /** Fails the backup unless it has already completed, and returns the commands to send. */
   cancel(reason: string, wallMs: number): SentOrder[] {
     if (!this.isOver) this.end('Failed', reason, wallMs);
     return this.orders.splice(0);

@@ -1,12 +1,12 @@
-/** Days, weeks and months of the calendar, in UTC, without a clock: backups are kept by them. */
+/** UTC calendar arithmetic for backup retention. It does not read a clock. */
 
 const dayMs = 86_400_000;
-/** 1 January 1970 was a Thursday; weeks begin on Monday. */
+/** Offset of the Unix epoch within its week: 1 January 1970 was a Thursday, and weeks start on Monday. */
 const daysIntoFirstWeek = 3;
 
 export type Period = 'hourly' | 'daily' | 'weekly' | 'monthly' | 'yearly';
 
-/** The same number for all times of one such period. */
+/** Returns the index of the hour, day, week, month or year that contains `timeMs`. */
 export function periodOf(timeMs: number, period: Period): number {
   const day = Math.floor(timeMs / dayMs);
   switch (period) {
@@ -24,8 +24,9 @@ export function periodOf(timeMs: number, period: Period): number {
 }
 
 /**
- * Months since the year 0. Years are counted from March, so that the day that comes and goes is their last;
- * 400 of them always have as many days.
+ * Converts days since the Unix epoch to months since year 0, using Howard Hinnant's `civil_from_days`
+ * algorithm. Years are counted from March so that the leap day comes last, and every 400-year era has the
+ * same number of days.
  */
 function monthOf(day: number): number {
   const daysOf400Years = 146_097;

@@ -18,6 +18,7 @@ export interface StoredBackup {
   manifest: Manifest;
 }
 
+/** The criteria by which a recovery point is selected. */
 export interface WantedInstant extends Pick<WantedRestore, 'store' | 'backup' | 'at'> {
   /** The cluster to use if `store` is empty and the target has backups of this cluster. */
   defaultStore?: string;
@@ -36,6 +37,7 @@ export interface Scope {
   named?: StoredBackup;
 }
 
+/** Explains why no recovery point can be selected. */
 export interface Refusal {
   /**
    * `empty`: no matching backup exists. `request`: the user must choose differently. `damage`: data is lost.
@@ -205,7 +207,7 @@ function skippedBackup(timelines: readonly Timeline[], instant: Instant | null, 
   return skipped?.reason ?? null;
 }
 
-/** Describes a mark that was written between `instant` and `atMs` and cannot be used, if there is one. */
+/** Describes an unusable restore point between `instant` and `atMs`, or returns null if there is none. */
 function skippedMark(
   timelines: readonly Timeline[],
   stretches: readonly LogStretch[],

@@ -1,6 +1,7 @@
 /**
- * Keys of a backup that a worker writes into the store which it belongs to, as a client would. It works as
- * long as the controller that ordered it is there; another one has it gone on with, here or elsewhere.
+ * Wire format for key restores, in which a worker writes keys from a backup into its own running cluster as a
+ * client would. The worker stops when the controller that sent the command disconnects. The next controller
+ * resumes the restore, possibly on another worker.
  */
 import { identifier, key } from '../protocol/message-fields.js';
 import {
@@ -17,23 +18,23 @@ import {
 } from '../protocol/wire.js';
 import type { Decoded } from '../protocol/wire.js';
 
-/** For people to look at. */
+/** Maximum number of sample keys in each list of a report. */
 export const namedMax = 10;
 const names = list(key, namedMax);
 
 const work = struct({
-  /** One attempt at one restore. */
+  /** ID of this attempt at the restore. */
   run: identifier,
-  /** A `WantedRestore` as JSON in ASCII. */
+  /** The restore source: a `WantedRestore` serialized as ASCII JSON. */
   wanted: ascii(8_192),
-  /** Instead of the newest: the store as it was then, in milliseconds since 1970. */
+  /** Point in time to restore, in milliseconds since the Unix epoch. Null selects the latest backup. */
   atMs: optional(time),
-  /** What the keys begin with. */
+  /** Prefix of the keys to restore. */
   prefix: key,
-  /** What happens to a value that differs. */
+  /** Whether an existing key with a different value is kept or overwritten. */
   existing: word(['keep', 'replace']),
   isDryRun: boolean,
-  /** So many partitions of the backup were done before. */
+  /** Number of the backup's partitions that earlier attempts have completed. */
   from: u32,
 });
 
@@ -41,20 +42,22 @@ export const keyRestoreOrderCodec = tagged({ work, end: struct({ run: identifier
 export type KeyRestoreOrder = Decoded<typeof keyRestoreOrderCodec>;
 export type KeyRestoreWork = Extract<KeyRestoreOrder, { type: 'work' }>;
 
-/** Told every second, and when it is over. */
+/** Progress report, sent every second and when the restore completes. */
 export const keyRestoreReport = struct({
   run: identifier,
-  /** `waiting`: it cannot go on now, which may pass. */
+  /** `waiting` means that the restore is blocked by a problem that may be temporary. */
   state: word(['working', 'waiting', 'done', 'failed']),
-  /** Why it waits or has failed, as a sentence. */
+  /** Message that explains why the restore is waiting or has failed. */
   reason: ascii(512),
-  /** Of the backup; '' until it is found. */
+  /** Backup ID, or '' until the backup has been found. */
   id: ascii(64),
   instantMs: optional(time),
   partitions: u32,
   done: u32,
-  /** Since this run began. `ended`: their time is over. For the others see
-   * `node/service/import/row-writer.ts`. */
+  /**
+   * Key counts since this attempt started. `ended` counts expired keys. For the other fields, see
+   * `node/service/import/row-writer.ts`.
+   */
   counts: struct({
     created: position,
     replaced: position,
@@ -63,7 +66,7 @@ export const keyRestoreReport = struct({
     ownerless: position,
     ended: position,
   }),
-  /** Keys that are created or replaced, and those that differ and stay. */
+  /** Samples of the keys that were created or overwritten (`changed`), and that differ but were `kept`. */
   changed: names,
   kept: names,
 });
@@ -72,6 +75,7 @@ export type KeyCounts = KeyRestoreReport['counts'];
 
 export const noKeys: KeyCounts = { created: 0, replaced: 0, equal: 0, kept: 0, ownerless: 0, ended: 0 };
 
+/** Adds two sets of key counts, field by field. */
 export function sumOf(one: KeyCounts, other: KeyCounts): KeyCounts {
   return {
     created: one.created + other.created,

@@ -1,15 +1,16 @@
 /**
- * The archive of the log, as the controller keeps it up: who writes what is committed in which partition, and
- * once a minute a mark, up to which a backup can be brought. It decides alone; its shell sends the orders and
- * brings the reports.
+ * Controller-side state machine for the log archive. It assigns each partition's committed entries to a
+ * worker for archiving, and periodically writes a restore point to which a backup can be rolled forward. It
+ * performs no I/O: the caller sends its commands and delivers the reports.
  *
- *   looking for the newest mark ─▶ gathering what workers still have for the controller before ─▶ resting
+ *   find the latest restore point ─▶ gathering (files written for the previous controller) ─▶ resting
  *
- *   resting ──every minute──▶ taking ──▶ reaching ──▶ writing ──▶ resting
- *      ▲                        │            │ the mark lies in a gap
- *      └──── there is none ─────┴────────────┘
+ *   resting ──every interval──▶ taking ──▶ reaching ──▶ writing ──▶ resting
+ *      ▲                          │            │ the cut falls into a gap
+ *      └──── no consistent cut ───┴────────────┘
  *
- * A worker whose log was compacted before it was archived reports a gap, and the next mark records it.
+ * A worker whose log was compacted before it was archived reports a gap, which the next restore point
+ * records.
  */
 import { isAble } from '../protocol/run-id.js';
 import { highestCount } from '../ring/epoch-values.js';
@@ -26,20 +27,23 @@ import { canTakePart } from './sources.js';
 import type { SourceFacts } from './sources.js';
 
 export interface LogArchiveOptions {
-  /** Differs from that of any other. */
+  /** Unique ID of this archiving session. */
   run: string;
-  /** A `TargetSpec` as JSON in ASCII. */
+  /** The backup target: a `TargetSpec` serialized as ASCII JSON. */
   target: string;
-  /** Of this life of the store. */
+  /** Directory of this cluster incarnation, relative to the target. */
   folder: string;
   release: string;
-  /** See `LogMark`. */
+  /** Timeline number. See `LogMark.branch`. */
   branch: number;
-  /** The recovery point objective: each mark should be written before the previous one is this old. */
+  /**
+   * The recovery point objective: each restore point should be written before the previous one is this old.
+   */
   everyMs: number;
   mark: MarkTaker;
 }
 
+/** A log archive command and the worker to send it to. */
 export interface SentLogOrder {
   worker: WorkerId;
   order: LogOrder;
@@ -51,31 +55,35 @@ interface Writing {
   mark: LogMark;
   draft: MarkDraft;
   worker: WorkerId | null;
-  /** Asked again after this, if nobody has answered. */
+  /** Monotonic time at which the command is sent again if there has been no response. */
   askAt: number;
 }
 
 type Step =
-  /** `told`: who has nothing more. */
+  /** `told` holds the workers that have reported all their files. */
   | { type: 'gathering'; asked: Set<WorkerId>; told: Set<WorkerId>; until: number }
   | { type: 'resting' }
   | { type: 'taking' }
-  /** `asked`: who is to end a file once it goes so far. */
+  /** `asked` holds the workers that were sent a `seal` command for this cut. */
   | { type: 'reaching'; mark: Mark; asked: Set<WorkerId>; since: number }
   | ({ type: 'writing' } & Writing);
 
 const restMs = 5_000;
-/** After this time a mark stops waiting for a replica that is out of sync. */
+/** Time after which a restore point stops waiting for a replica that is out of sync. */
 const laggingMs = 5_000;
 const silenceMs = 120_000;
-/** Longer only where a target is away: then the logs are read again. */
+/**
+ * Time limit for gathering. It is exceeded only if the target is unreachable, and the entries are then read
+ * from the logs again.
+ */
 const gatherMs = 15_000;
 
+/** Coordinates continuous log archiving for one controller. */
 export class LogArchive {
   private assignment = new LogAssignment(0);
-  /** Null until it is known where the newest mark stands. */
+  /** Archived positions, or null until the latest restore point has been looked up. */
   private positions: LoggedPositions | null = null;
-  /** As the newest mark says. */
+  /** The current contiguous log range, as recorded in the latest restore point. */
   private row: Row = { number: 0, first: 0, sinceMs: 0, fromEpoch: 0, wallMs: 0 };
   private looker: WorkerId | null = null;
   private lookAt = -Infinity;
@@ -83,35 +91,40 @@ export class LogArchive {
   private markAt = -Infinity;
   private orders: SentLogOrder[] = [];
   private readonly involved = new Set<WorkerId>();
-  /** The last thing that was in the way, as a sentence. */
+  /** Message that describes the latest problem, or '' if there is none. */
   reason = '';
-  /** The ID of the newest base backup, which is checked with every mark; '' if none is known. */
+  /** ID of the latest base backup, which is checked with every restore point, or '' if none is known. */
   baseId = '';
   /** Monotonic time since which every consistent cut has failed; null if the last one succeeded. */
   refusedSince: number | null = null;
   private startedAt = 0;
-  /** Calls of `requestMark`: in total, before the mark in progress, and before the last written mark. */
+  /** Calls of `requestMark`: in total, before the current restore point, and before the last written one. */
   private readonly requests = { made: 0, started: 0, served: 0 };
   private breakCount = 0;
 
   constructor(private readonly options: LogArchiveOptions) {}
 
-  /** The instant of the newest mark; 0 if there is none. */
+  /** Wall-clock time of the latest restore point, or 0 if there is none. */
   get markedMs(): number {
     return this.row.wallMs;
   }
 
-  /** Backups of an earlier instant do not reach the newest mark; 0 if there is none. */
+  /**
+   * Start time of the current contiguous log range, or 0 if there is no restore point. Older backups cannot
+   * be rolled forward to the latest restore point.
+   */
   get sinceMs(): number {
     return this.row.sinceMs;
   }
 
-  /** So often the log had gone on without the archive. */
+  /** Number of gaps in the archive, caused by log compaction or by a restore point that disappeared. */
   get lossCount(): number {
     return (this.positions?.lossCount ?? 0) + this.breakCount;
   }
 
-  /** Requests a mark that includes every write acknowledged so far, without waiting for the interval. */
+  /**
+   * Requests a restore point that includes every write acknowledged so far, without waiting for the interval.
+   */
   requestMark(): void {
     this.requests.made += 1;
   }
@@ -120,7 +133,11 @@ export class LogArchive {
     return this.requests.served < this.requests.made;
   }
 
-  /** To be called a few times a second. `facts`: null while there is no ring that can be acted on. */
+  /**
+   * Advances the state machine and returns the commands to send. Call it a few times per second.
+   *
+   * @param facts - The cluster state, or null if the controller has no usable ring.
+   */
   tick(now: number, facts: SourceFacts | null): SentLogOrder[] {
     if (facts !== null) {
       if (this.positions === null) this.look(now, facts);
@@ -202,7 +219,7 @@ export class LogArchive {
       this.refusedSince = null;
       return;
     }
-    // What there is goes out all the same.
+    // Even without a cut, have the workers store the entries that they have buffered.
     this.reason = `There is no mark: ${found.refused}.`;
     this.refusedSince ??= this.startedAt;
     const { run, everyMs } = this.options;
@@ -247,7 +264,7 @@ export class LogArchive {
     const number = this.row.number + 1;
     const highestEpoch = highestCount(record);
     const { first, sinceMs } = isFirst ? { first: number, sinceMs: wallMs } : this.row;
-    // Of a log that begins: what was backed up before may be from before a loss.
+    // A new archive excludes backups from earlier epochs, which may predate an accepted data loss.
     const fromEpoch = this.row.fromEpoch === 0 ? highestEpoch : this.row.fromEpoch;
     return {
       ...{ format: logMarkFormat, release, number, first, sinceMs, fromEpoch, branch, wallMs },
@@ -258,7 +275,7 @@ export class LogArchive {
   private write(step: Extract<Step, { type: 'writing' }>, now: number, { workers }: SourceFacts): void {
     if (now < step.askAt) return;
     const staying = workers.all().filter((facts) => canTakePart(facts));
-    // When the whole cluster shuts down, a worker that is leaving has to write the final mark.
+    // When the whole cluster shuts down, a worker that is leaving has to write the final restore point.
     const able =
       staying.length > 0
         ? staying
@@ -328,7 +345,10 @@ export class LogArchive {
     this.step = { type: 'gathering', asked: new Set(), told: new Set(), until: now + gatherMs };
   }
 
-  /** What is marked beyond the end of a log was written before the store went back to an earlier state. */
+  /**
+   * Returns whether the restore point belongs to the current timeline. If it is beyond the end of a primary's
+   * log, it was written before the cluster was rolled back to an earlier state.
+   */
   private isOfThisBranch({ branch, partitions }: NewestMark, { record, workers }: SourceFacts): boolean {
     if (branch !== this.options.branch || partitions.length !== record.partitionCount) return false;
     return partitions.every(({ seq }, partition) => {
@@ -349,13 +369,14 @@ export class LogArchive {
     this.row = step.mark;
     this.positions?.named(step.draft);
     this.requests.served = this.requests.started;
-    // The next mark starts early enough to be stored within the interval, even if it takes twice as long.
+    // Start the next restore point early enough to store it within the interval, even if it takes twice as
+    // long.
     const { everyMs } = this.options;
     const leadMs = Math.min(everyMs / 2, Math.max(everyMs / 10, 2 * (now - this.startedAt)));
     this.rest(this.startedAt + everyMs - leadMs);
   }
 
-  /** Starts a new log range: the target has lost the previous mark, and possibly everything else. */
+  /** Starts a new log range: the target has lost the previous restore point, and possibly everything else. */
   private broken({ number }: LogReportOf<'broken'>, now: number): void {
     if (this.step.type !== 'writing' || this.step.mark.number !== number) return;
     this.reason = 'The latest restore point has disappeared from the target.';
@@ -370,7 +391,7 @@ export class LogArchive {
     this.markAt = untilMs;
   }
 
-  /** Its stream has ended: it has forgotten all that it had not stored. */
+  /** Handles a closed connection. Entries that the worker had not yet stored must be archived again. */
   disconnected(worker: WorkerId, now: number): void {
     this.assignment.releaseAll(worker, now);
     if (this.step.type === 'gathering') this.step.asked.delete(worker);
@@ -379,7 +400,7 @@ export class LogArchive {
     if (this.step.type === 'reaching') this.step.asked.delete(worker);
   }
 
-  /** Nobody wants it any more. */
+  /** Returns the commands that stop archiving on all workers involved. */
   end(): SentLogOrder[] {
     const { run } = this.options;
     return [...this.involved].map((worker) => ({ worker, order: { type: 'end', run } }));

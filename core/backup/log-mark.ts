@@ -1,10 +1,10 @@
 /**
- * A mark in the archived log: one instant up to which a backup can be brought, and the files that this takes.
- * It is to the log what the manifest is to a backup: it is written when all that it needs lies there, and
- * what no mark names does not count.
+ * Format of a restore point in the log archive: a consistent cut to which a backup can be rolled forward, and
+ * the log files needed for that. Like a backup's manifest, it is written only after all of its files are in
+ * the target. Files that no restore point lists are ignored.
  *
- * Marks have numbers. Those from `first` on belong together: between the positions at which that one began
- * and this one no entry is missing, and the files of all of them together have them.
+ * Restore points are numbered. Those from `first` onwards form a contiguous log range: together, their files
+ * contain every entry from the start of the range up to the latest cut.
  */
 import { holds } from '../rules.js';
 import { isPartition } from './manifest.js';
@@ -12,37 +12,41 @@ import type { BackupFile, Manifest } from './manifest.js';
 import { encodeMetadata, hasFields, isCount, isListOf, isText, isTime, parseMetadata } from './metadata.js';
 import { isSafePath, storeFolder } from './names.js';
 
-/** Its name is relative to the folder of the log. `partitions`: whose entries it has. */
+/**
+ * A file in the log archive. `name` is relative to the log directory, and `partitions` lists the partitions
+ * whose entries it contains.
+ */
 export type LoggedFile = Pick<BackupFile, 'name' | 'bytes' | 'sha256' | 'rows' | 'partitions'>;
 
-/** Of one partition: where it stood, and after which position the log has all of it. */
+/** A partition's position at the cut. The archive contains all of its entries after `sinceSeq`. */
 export type LoggedPosition = [epoch: number, seq: number, sinceSeq: number];
 
+/** A restore point, as stored in the backup target. */
 export interface LogMark {
   format: 1;
-  /** That wrote it. */
+  /** The Kvorum release that wrote the restore point. */
   release: string;
-  /** One higher than that of the mark before. */
+  /** Sequence number, one higher than that of the previous restore point. */
   number: number;
-  /** The first one since when nothing is missing. */
+  /** Number of the first restore point in this contiguous log range. */
   first: number;
-  /** The instant of that one. */
+  /** Wall-clock time of restore point `first`. */
   sinceMs: number;
-  /** Backups that know of no epoch so high are from before a loss that a person has accepted. */
+  /** Minimum `highestEpoch` of a base backup. Backups below it may predate an accepted data loss. */
   fromEpoch: number;
-  /** Of the store's history: another one after each such loss. */
+  /** Timeline number, which changes after each accepted data loss. */
   branch: number;
-  /** By the wall clock of the controller. */
+  /** Time of the cut on the controller's wall clock, in milliseconds since the Unix epoch. */
   wallMs: number;
-  /** Of the ring: what its data may contain. */
+  /** The ring's data format version, which determines what the entries may contain. */
   dataFormat: number;
-  /** No epoch that was given before is above it. */
+  /** Upper bound of all epochs allocated so far. */
   highestEpoch: number;
-  /** Of all partitions, in order. */
+  /** Positions of all partitions, indexed by partition. */
   partitions: LoggedPosition[];
-  /** Written since the mark before. */
+  /** Files written since the previous restore point. */
   files: LoggedFile[];
-  /** The timeline directory that the mark was written to. Marks without a checksum do not have it. */
+  /** The timeline directory that the restore point was written to. Absent in files without a checksum. */
   timeline?: string;
 }
 
@@ -81,24 +85,24 @@ const schema = {
   ],
 };
 
-/** Returns the content of a mark file in the directory `timeline`, including its checksum. */
+/** Returns the content of a restore point file in the directory `timeline`, including its checksum. */
 export function encodeLogMark(mark: LogMark, timeline: string): Uint8Array {
   return encodeMetadata({ ...mark, timeline });
 }
 
-/** Parses a mark file. @throws BadManifest if it is corrupt or has an unsupported format. */
+/** Parses a restore point file. @throws BadManifest if it is corrupt or has an unsupported format. */
 export function parseLogMark(text: string): LogMark {
   return parseMetadata(text, schema) as LogMark;
 }
 
-/** Returns false if the mark was written by another cluster or timeline than the backup. */
+/** Returns false if the restore point was written by a different cluster or timeline than the backup. */
 export function isOfTimeline({ timeline }: LogMark, { clusterId, life }: Manifest): boolean {
   return timeline === undefined || `${timeline}-`.startsWith(`${storeFolder(clusterId, life, '')}-`);
 }
 
 type Reached = Pick<Manifest, 'outcome' | 'partitionCount' | 'highestEpoch' | 'partitions'>;
 
-/** The log has all that was committed between the backup and the mark. */
+/** Returns whether the archive contains every entry committed between the backup and the restore point. */
 export function reachesMark(backup: Reached, { fromEpoch, partitions }: LogMark): boolean {
   if (backup.outcome !== 'good' || backup.partitionCount !== partitions.length) return false;
   if (!holds('log-without-gaps')) return true;
@@ -111,7 +115,10 @@ export function reachesMark(backup: Reached, { fromEpoch, partitions }: LogMark)
   );
 }
 
-/** The backup holds all that stood before this mark: no file of this one or of an earlier one is needed. */
+/**
+ * Returns whether the backup is at or beyond the restore point in all of its partitions. If so, it needs no
+ * file of this or an earlier restore point.
+ */
 export function isWithinBackup({ partitions }: LogMark, backup: Pick<Manifest, 'partitions'>): boolean {
   return backup.partitions.every(({ partition, seq }) => (partitions[partition]?.[1] ?? Infinity) <= seq);
 }

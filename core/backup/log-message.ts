@@ -1,6 +1,8 @@
 /**
- * What the controller orders of the workers that archive the log, and what they report. When the stream of a
- * controller ends, a worker goes on for a while: the next controller gathers what it has.
+ * Wire format of the controller's log archive commands and of the workers' reports.
+ *
+ * When the controller's connection closes, a worker keeps archiving for a while, and the next controller
+ * collects the results with `gather`.
  */
 import { identifier, messageBytesMax, partition } from '../protocol/message-fields.js';
 import {
@@ -20,79 +22,82 @@ import type { Decoded } from '../protocol/wire.js';
 const partitionsMax = 65_536;
 const rangesMax = 1_000_000;
 const place = {
-  /** One archive of one controller. */
+  /** ID of the archiving session, which belongs to one controller. */
   run: identifier,
-  /** A `TargetSpec` as JSON in ASCII. */
+  /** The backup target: a `TargetSpec` serialized as ASCII JSON. */
   target: ascii(4_096),
-  /** Of this life of the store, within the target. */
+  /** Directory of this cluster incarnation, relative to the target. */
   folder: ascii(512),
-  /** Of the store's history: what was archived of another one does not belong to this. */
+  /** Timeline number. Entries archived on another timeline are not part of this archive. */
   branch: position,
 };
 const places = list(struct({ partition, seq: position }), partitionsMax);
 
-/** Store what was taken in for the controller before, tell of all that was, and follow nothing more. */
+/**
+ * Command to store the entries buffered for the previous controller, report all stored files, and stop
+ * following the partitions.
+ */
 const gather = struct(place);
 /**
- * From now on write what is committed in these partitions, after these positions. `takesGap`: also where the
- * log begins later here, since it does everywhere.
+ * Command to archive the committed entries of these partitions after the given positions. With `takesGap`,
+ * the worker accepts a partition even if its log starts later, because no other replica has more.
  */
 const follow = struct({
   ...place,
   items: list(struct({ partition, seq: position, takesGap: boolean }), partitionsMax),
 });
-/** End the file that is being written, once it goes so far; at once where nothing is named. */
+/** Command to close the current file once it reaches these positions, or immediately if `items` is empty. */
 const seal = struct({ run: identifier, items: places });
-/** Write this mark: a `LogMark` as JSON in ASCII. */
+/** Command to write a restore point. `content` is a `LogMark` serialized as ASCII JSON. */
 const markFields = { ...place, number: position, wallMs: time, content: bytes(messageBytesMax) };
 const mark = struct(markFields);
 /**
- * Like `mark`, but first checks that the files on which the mark depends still exist. Requires the `rpo`
- * capability.
+ * Like `mark`, but first checks that the files on which the restore point depends still exist. Requires the
+ * `rpo` capability.
  */
 const checkedMark = struct({
   ...markFields,
-  /** The mark continues a log range, so the previous mark must exist. */
+  /** Whether the restore point continues a log range, in which case the previous one must exist. */
   continues: boolean,
-  /** The ID of the newest base backup; '' if none is known. */
+  /** ID of the latest base backup, or '' if none is known. */
   base: ascii(64),
 });
-/** Tell the newest mark. */
+/** Command to look up the latest restore point. */
 const look = struct(place);
-/** It is over: forget it. */
+/** Command to end the session and discard its state. */
 const end = struct({ run: identifier });
 
 export const logOrderCodec = tagged({ follow, seal, mark, look, end, gather, checkedMark });
 export type LogOrder = Decoded<typeof logOrderCodec>;
 export type LogOrderOf<T extends LogOrder['type']> = Extract<LogOrder, { type: T }>;
 
-/** Here the log of these partitions begins, or goes on where it had lost some. */
+/** Reports the positions after which the worker archives these partitions, initially or following a gap. */
 const following = struct({ run: identifier, items: places });
-/** Their logs begin later here: others may have more. */
+/** Reports that the worker's logs of these partitions start too late. Other replicas may have more. */
 const short = struct({ run: identifier, partitions: list(partition, partitionsMax) });
-/** They are not followed here any more. */
+/** Reports that the worker no longer archives these partitions. */
 const lost = struct({ run: identifier, partitions: list(partition, partitionsMax), reason: ascii(512) });
-/** A file lies in the target. */
+/** Reports that a file has been stored in the target. */
 const stored = struct({
   run: identifier,
   name: ascii(255),
   bytes: position,
   sha256: ascii(64),
   rows: position,
-  /** It has all that was committed in them between these positions. */
+  /** For each range, the file contains all committed entries in (`afterSeq`, `throughSeq`]. */
   ranges: list(struct({ partition, afterSeq: position, throughSeq: position }), rangesMax),
 });
-/** Nothing can be stored just now; it is tried again and again. */
+/** Reports that files cannot be stored at the moment. The worker keeps retrying. */
 const delayed = struct({ run: identifier, reason: ascii(512) });
-/** `reason`: why the mark is not there; '' if it is. */
+/** Response to `mark`. `reason` explains why the restore point was not written, and is '' on success. */
 const marked = struct({ run: identifier, number: position, reason: ascii(512) });
-/** `reason`: why nobody can tell; '' if this is it. */
+/** Response to `look`. `reason` explains a failure, and is '' on success. */
 const looked = struct({
   run: identifier,
   reason: ascii(512),
-  /** The highest of all; 0 if there is none. */
+  /** Highest restore point number in the target, or 0 if there is none. */
   number: position,
-  /** Null if there is none, or none that can be read. */
+  /** The latest restore point, or null if there is no readable one. */
   newest: optional(
     struct({
       first: position,
@@ -104,9 +109,9 @@ const looked = struct({
     }),
   ),
 });
-/** All that there was has been told. */
+/** Response to `gather`, sent after all files have been reported. */
 const gathered = struct({ run: identifier });
-/** Sent instead of `marked`: the mark was not written because the previous mark no longer exists. */
+/** Sent instead of `marked`: the restore point was not written because the previous one no longer exists. */
 const broken = struct({ run: identifier, number: position });
 /** Sent before `marked`: the base backup is missing, or is encrypted to other recipients than the log. */
 const unusableBase = struct({ run: identifier, id: ascii(64), problem: word(['missing', 'recipients']) });

@@ -1,10 +1,11 @@
 /**
- * How far the log of each partition lies in the target, and since when nothing of it is missing. Overlaps do
- * no harm. A gap is never hidden: the next mark is then the first of a new row, which only backups reach that
- * were made later.
+ * Tracks the contiguous range of each partition's log that is stored in the backup target.
  *
- *     sinceSeq                      namedSeq                        throughSeq
- *        |--- files named by marks ---|--- files for the next mark ---|
+ * Overlapping files are harmless. A gap is always recorded: the next restore point starts a new log range,
+ * which only later backups can use.
+ *
+ *     sinceSeq                               namedSeq                                 throughSeq
+ *        |--- files listed by restore points ---|--- files for the next restore point ---|
  */
 import { holds } from '../rules.js';
 import type { LoggedFile, LoggedPosition } from './log-mark.js';
@@ -17,32 +18,35 @@ interface Part {
   throughSeq: number;
 }
 
-/** What a mark says of the log. */
+/** The archive state that the next restore point will record. */
 export interface MarkDraft {
   partitions: LoggedPosition[];
   files: LoggedFile[];
-  /** Something was missing since the mark before. */
+  /** Whether the restore point starts a new log range, because there was a gap since the previous one. */
   isFirst: boolean;
   gaps: number;
-  /** By partition: how far the files go, which may be beyond the mark. */
+  /** Last archived position, indexed by partition. It may be beyond the cut. */
   throughSeqs: number[];
 }
 
-/** Without marks for days, the log begins anew: the list would not fit into one. */
+/**
+ * Maximum number of files in one restore point. If more accumulate, which takes days without a restore point,
+ * a new log range starts.
+ */
 const filesMax = 20_000;
 const unknown: Part = { sinceSeq: -1, namedSeq: -1, throughSeq: -1 };
 
 export class LoggedPositions {
   private readonly parts: Part[];
   private files: LoggedFile[] = [];
-  /** Entries that were never archived: so often the log had gone on without the archive. */
+  /** Number of times that a partition's log was compacted before its entries were archived. */
   lossCount = 0;
-  /** Times that the log began anew, in any partition. */
+  /** Number of times that a new log range started, in any partition. */
   private gaps = 0;
-  /** Of those, so many were told of by a mark. */
+  /** Value of `gaps` that the latest restore point has recorded. */
   private gapsTold = 0;
 
-  /** `marked`: where the newest mark stands; null where the log begins. */
+  /** @param marked - Positions of the latest restore point, or null to start a new archive. */
   constructor(partitionCount: number, marked: NewestMark['partitions'] | null) {
     this.parts = Array.from({ length: partitionCount }, (_, partition) => {
       const found = marked?.[partition];
@@ -57,12 +61,12 @@ export class LoggedPositions {
     return (this.parts[partition]?.throughSeq ?? -1) >= 0;
   }
 
-  /** Where whoever takes the partition up goes on; 0 if nothing is known. */
+  /** Returns the position after which a worker must resume archiving the partition, or 0 if it is unknown. */
   throughOf(partition: number): number {
     return Math.max(0, this.parts[partition]?.throughSeq ?? 0);
   }
 
-  /** The log that is read from now on has nothing up to this position. */
+  /** Records that archiving continues after `afterSeq`. If that is beyond the archived range, it is a gap. */
   begun(partition: number, afterSeq: number): void {
     const part = this.parts[partition];
     if (part === undefined || afterSeq <= part.throughSeq) return;
@@ -93,7 +97,9 @@ export class LoggedPositions {
     this.gaps += 1;
   }
 
-  /** `passed`: it lies in a gap, and is of no use any more. */
+  /**
+   * Returns whether the archive has reached the cut. `passed` means that the cut is in a gap and unusable.
+   */
   reach({ positions }: Pick<Mark, 'positions'>): 'waiting' | 'reached' | 'passed' {
     if (positions.some(({ partition, seq }) => (this.parts[partition]?.sinceSeq ?? 0) > seq)) return 'passed';
     const isWhole = !positions.some((position) => this.isBehind(position)) || !holds('log-mark-after-files');
@@ -104,10 +110,10 @@ export class LoggedPositions {
     return (this.parts[partition]?.throughSeq ?? -1) < seq;
   }
 
-  /** Of a mark that was reached. */
+  /** Builds the content of the restore point for a cut that the archive has reached. */
   draft({ positions }: Pick<Mark, 'positions'>): MarkDraft {
     const isFirst = this.gaps > this.gapsTold;
-    // What lies before is named by marks that do not belong to it any more.
+    // Entries up to `namedSeq` are in files of earlier restore points, which are not part of the new range.
     if (isFirst) for (const part of this.parts) part.sinceSeq = Math.max(part.sinceSeq, part.namedSeq);
     const partitions = positions.map(({ partition, epoch, seq }): LoggedPosition => {
       return [epoch, seq, Math.max(0, this.parts[partition]?.sinceSeq ?? 0)];
@@ -116,7 +122,7 @@ export class LoggedPositions {
     return { partitions, files: [...this.files], isFirst, gaps: this.gaps, throughSeqs };
   }
 
-  /** The mark lies in the target. */
+  /** Records that the restore point built from this draft has been stored in the target. */
   named({ throughSeqs, files, gaps }: MarkDraft): void {
     this.parts.forEach((part, partition) => (part.namedSeq = throughSeqs[partition] ?? 0));
     const told = new Set(files);

@@ -1,6 +1,6 @@
 /**
- * What a backup is: the list of its files, and the instant that it shows. It is written when all of them lie
- * where they should, so a backup without one is none.
+ * The backup manifest, which lists a backup's files and its consistent cut. It is written last, after all
+ * files are in the target, so a backup without a manifest is incomplete.
  */
 import type { MarkedPosition } from './mark.js';
 import { encodeMetadata, hasFields, isCount, isListOf, isText, isTime, parseMetadata } from './metadata.js';
@@ -10,45 +10,45 @@ import { isSafePath } from './names.js';
 export { BadManifest } from './metadata.js';
 
 export interface BackupFile {
-  /** Relative to the backup's own folder. */
+  /** File name, relative to the backup's directory. */
   name: string;
-  /** `partition`: rows of one partition. `tail`: what was committed from there to the mark. */
+  /** `partition` files hold rows of one partition. `tail` files hold the later entries, up to the cut. */
   kind: 'partition' | 'tail';
-  /** Whose data counts in it. */
+  /** Partitions for which the file is valid. Data of other partitions in it is ignored. */
   partitions: number[];
   bytes: number;
-  /** Of the file as it lies there, hexadecimal. */
+  /** SHA-256 of the file as stored, in hexadecimal. */
   sha256: string;
-  /** Rows, or changes. */
+  /** Number of rows, or of changes in a tail file. */
   rows: number;
-  /** Of a partition's rows: what was committed up to here. Else 0. */
+  /** Commit position that the rows of a `partition` file reflect. 0 for a tail file. */
   seq: number;
 }
 
 export interface Manifest {
   format: 1;
-  /** That wrote it. */
+  /** The Kvorum release that wrote the backup. */
   release: string;
   clusterId: string;
   life: string;
   id: string;
-  /** `partial`: it shows no one instant, or partitions are missing. Restored only by name. */
+  /** A `partial` backup lacks a consistent cut or some partitions, and is restored only if selected by ID. */
   outcome: 'good' | 'partial';
-  /** Why it is partial; '' if it is not. */
+  /** Reason why the backup is partial, or '' if it is complete. */
   reason: string;
-  /** By the wall clock of the controller. */
+  /** Start time on the controller's wall clock, in milliseconds since the Unix epoch. */
   begunAtMs: number;
   endedAtMs: number;
-  /** Kept at least until then, whatever the schedule says; 0 if nobody asked for it. */
+  /** Time until which the backup is retained regardless of the retention policy, or 0 if none was set. */
   keepUntilMs: number;
-  /** Of the ring: what its data may contain. */
+  /** The ring's data format version, which determines what the files may contain. */
   dataFormat: number;
   partitionCount: number;
-  /** No epoch that was ever given in this store is above it. */
+  /** Upper bound of all epochs allocated in the cluster so far. */
   highestEpoch: number;
-  /** The instant that it shows; null if it shows none. */
+  /** Time of the consistent cut, or null if the backup has none. */
   mark: { wallMs: number } | null;
-  /** How far each partition that is in it goes. */
+  /** Final log position of each partition in the backup. */
   partitions: MarkedPosition[];
   files: BackupFile[];
   /** The public keys that encrypt the data files. Absent if there are none, and in older backups. */
@@ -113,11 +113,12 @@ export function parseManifest(text: string): Manifest {
   return parseMetadata(text, schema) as Manifest;
 }
 
+/** Returns the total size of a backup's files. */
 export function bytesOf({ files }: Pick<Manifest, 'files'>): number {
   return files.reduce((total, { bytes }) => total + bytes, 0);
 }
 
-/** Partitions that it lacks. */
+/** Returns the partitions that are missing from the backup. */
 export function missingPartitions({ partitionCount, partitions }: Manifest): number[] {
   const there = new Set(partitions.map(({ partition }) => partition));
   return Array.from({ length: partitionCount }, (_, partition) => partition).filter(

@@ -1,7 +1,8 @@
 /**
- * What the controller and a worker say to each other for a mark (`mark.ts`). `hold` asks for the positions of
- * all partitions that the worker leads, and from then on it numbers no new write; `letGo` ends that, and asks
- * whether those positions stand.
+ * Messages between the controller and a worker for taking a consistent cut (see `mark.ts`).
+ *
+ * `hold` pauses the sequencing of new writes and requests the positions of all partitions that the worker
+ * leads. `letGo` resumes writes and requests confirmation of those positions.
  */
 import { ascii, list, position, struct, u16, word } from '../protocol/wire.js';
 import type { Decoded } from '../protocol/wire.js';
@@ -16,9 +17,9 @@ export const longHoldRequest = struct({ requestId: position, holdMs: u16 });
 export const markReport = struct({
   requestId: position,
   step: word(['held', 'vouched']),
-  /** Not '': there is no mark. */
+  /** Reason why the cut failed, or '' on success. */
   refused: ascii(128),
-  /** The same with both steps. */
+  /** Positions of the partitions that the worker leads. They must be identical in both steps. */
   positions: list(struct({ partition: u16, epoch: position, seq: position }), partitionsMax),
 });
 

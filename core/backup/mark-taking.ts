@@ -1,11 +1,12 @@
 /**
- * Takes a mark: asks all primaries to hold new writes and to tell their positions, lets them go as soon as
- * all have answered, and waits for each to vouch for what it told. At the moment between the last answer and
- * the first resumption nobody numbered a write, so the positions are of that instant.
+ * Controller side of the consistent cut protocol. The controller asks all primaries to pause new writes and
+ * report their positions, resumes them as soon as all have responded, and waits for each to confirm its
+ * positions. No primary sequences a write between the last response and the first resumption, so all
+ * positions describe that moment.
  *
- *   waiting ─▶ holding ──all have answered──▶ vouching ──all have vouched──▶ a mark
- *      ▲          └─────── too late, refused, somebody is away ──┘
- *      └──────────────────────── void, and tried again ◀─────────┘
+ *   waiting ─▶ paused ──all responded──▶ confirming ──all confirmed──▶ consistent cut
+ *      ▲          └── timeout, rejection, worker down ──┘
+ *      └─────────────── discard and retry ◀─────────────┘
  *
  * Writes resume after one round trip. The time limit of the pause only matters if a worker or the controller
  * does not respond, so it starts short, and grows only when all workers responded but too slowly.
@@ -17,10 +18,11 @@ import { holdExpired, markHoldMaxMs, markHoldMs, markVouchMs } from './mark.js';
 import type { Mark, MarkedPosition } from './mark.js';
 import type { MarkReport } from './mark-message.js';
 
+/** Dependencies of {@link MarkTaking}. */
 export interface MarkSurroundings {
-  /** Null while there is none that may be acted on. */
+  /** Returns the ring, or null if the controller has no usable one. */
   record: () => RingRecord | null;
-  /** Of the worker's run; '' if it was not heard. */
+  /** Returns the ID of the worker's current boot, or '' if no heartbeat has been received. */
   runIdOf: (worker: WorkerId) => string;
   send: (worker: WorkerId, request: ControlRequest) => void;
 }
@@ -31,12 +33,12 @@ interface Attempt {
   requestId: number;
   startedAt: number;
   primaries: WorkerId[];
-  /** Who has not answered the last question yet. */
+  /** Primaries that have not yet responded to the latest request. */
   awaited: Set<WorkerId>;
-  /** As each has told them first. */
+  /** Positions from each primary's first response. */
   positions: Map<WorkerId, readonly MarkedPosition[]>;
   partitionCount: number;
-  /** When all had answered, by both clocks; null while they hold. */
+  /** Monotonic and wall-clock time at which writes were resumed, or null if they are still paused. */
   letGo: { at: number; wallMs: number } | null;
 }
 
@@ -44,6 +46,7 @@ const triesMax = 20;
 const pauseFirstMs = 100;
 const pauseMaxMs = 2_000;
 
+/** Takes a consistent cut, retrying with exponential backoff up to `triesMax` times. */
 export class MarkTaking {
   private outcome: MarkOutcome = { refused: 'nobody has asked for a mark' };
   private attempt: Attempt | null = null;
@@ -56,7 +59,7 @@ export class MarkTaking {
 
   constructor(private readonly around: MarkSurroundings) {}
 
-  /** To be told with each step of the controller. */
+  /** Updates the wall-clock time. Call it on every step of the controller. */
   tell(wall: number): void {
     this.wall = wall;
   }
@@ -68,7 +71,7 @@ export class MarkTaking {
     this.tryAt = now;
   }
 
-  /** To be called in every tick while a mark is wanted. */
+  /** Advances the protocol and returns its outcome. Call it on every tick while a cut is needed. */
   tick(now: number): MarkOutcome {
     if (this.outcome !== 'waiting') return this.outcome;
     const { attempt } = this;
@@ -123,7 +126,7 @@ export class MarkTaking {
     if (report.refused === holdExpired)
       this.holdMs = Math.min(markHoldMaxMs, 2 * Math.max(this.holdMs, Math.ceil(now - attempt.startedAt)));
     if (report.refused !== '') return this.fail(`${worker}: ${report.refused}`, now);
-    // A question that came twice was answered anew, and later.
+    // A duplicated request makes the worker pause again, possibly at later positions.
     const told = attempt.positions.get(worker) ?? report.positions;
     if (!areSame(told, report.positions)) return this.fail(`${worker} has told two positions`, now);
     attempt.positions.set(worker, told);
@@ -153,7 +156,7 @@ export class MarkTaking {
     this.tryAt = now + Math.min(pauseMaxMs, pauseFirstMs * 2 ** (this.tries - 1));
   }
 
-  /** Whoever still holds lets go at once. */
+  /** Discards the current attempt, and immediately resumes writes if they are still paused. */
   private abandon(): void {
     const { attempt } = this;
     this.attempt = null;

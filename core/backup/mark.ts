@@ -1,28 +1,32 @@
 /**
- * A mark: one position in the log of each partition, all of them of one instant. A write at or below it
- * cannot have known of any that lies above: whatever was acknowledged before that write began is at or below
- * the mark too. So what is restored up to a mark is the store as it was.
+ * Types and timeouts for a consistent cut (`Mark`): one log position per partition, all from the same moment.
+ *
+ * A write at or below the cut cannot depend on a write above it, because every write that was acknowledged
+ * before it started is also at or below the cut. Restoring up to a cut therefore yields a state that the
+ * cluster really had.
  */
 
 export interface MarkedPosition {
   partition: number;
-  /** In which it was committed. */
+  /** Epoch in which the entry at `seq` was committed. */
   epoch: number;
   seq: number;
 }
 
 export interface Mark {
-  /** What the controller's wall clock showed. */
+  /** Time of the cut on the controller's wall clock, in milliseconds since the Unix epoch. */
   wallMs: number;
-  /** Of all partitions, in order. */
+  /** Positions of all partitions, sorted by partition. */
   positions: MarkedPosition[];
 }
 
-/** How long a worker pauses writes for a mark before it resumes them on its own. */
+/** How long a worker pauses writes for a cut before it resumes them automatically. */
 export const markHoldMs = 50;
 /** The longest pause that the controller may request after a shorter one has expired too early. */
 export const markHoldMaxMs = 2_000;
-/** A worker's refusal when its pause expired before the controller released it. Part of the protocol. */
+/**
+ * A worker's rejection reason when its pause expired before the controller ended it. Part of the protocol.
+ */
 export const holdExpired = 'it had to let its writes go';
-/** So long it then looks whether it may vouch for what it told. */
+/** How long a worker tries to confirm its positions after writes have resumed. */
 export const markVouchMs = 1_000;

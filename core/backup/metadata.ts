@@ -6,11 +6,12 @@
  * accidental corruption, not tampering.
  */
 
-/** A manifest, mark or pointer is corrupt or has an unsupported format. */
+/** A manifest, restore point or pointer is corrupt or has an unsupported format. */
 export class BadManifest extends Error {
   override readonly name = 'BadManifest';
 }
 
+/** Validates a parsed JSON value. */
 export type Check = (value: unknown) => boolean;
 
 export interface MetadataSchema {

@@ -1,28 +1,33 @@
 /**
- * Where things lie in a backup target. Each life of a store has a folder of its own, so that neither a copy
- * of the cluster nor a store that was restored ever writes beside the backups of its origin.
+ * File and directory layout of a backup target. Each cluster incarnation has its own timeline directory, so a
+ * cloned or restored cluster never writes among the backups of its origin.
  *
- *   STORE/LIFE/backups/2026-12-18T03-17-02Z/   p017-1-3fa9c1.sqlite.gz …   manifest.json, written last
- *   STORE/LIFE/log/2026-12-18/                 14-03-07-worker-2-3fa9c1-1.sqlite.gz …
- *   STORE/LIFE/log/marks/                      0000000042-2026-12-18T14-03-07.812Z-3fa9c1.json
- *   STORE/LIFE/                                latest-backup.json   latest-mark.json
+ *   CLUSTER/TIMELINE/backups/2026-12-18T03-17-02Z/   p017-1-3fa9c1.sqlite.gz …   manifest.json, written last
+ *   CLUSTER/TIMELINE/log/2026-12-18/                 14-03-07-worker-2-3fa9c1-1.sqlite.gz …
+ *   CLUSTER/TIMELINE/log/marks/                      0000000042-2026-12-18T14-03-07.812Z-3fa9c1.json
+ *   CLUSTER/TIMELINE/                                latest-backup.json   latest-mark.json
  *
- * Files of data end in a text of their own for each attempt: what arrives late lies over nothing. So readers
- * take their names from the manifest.
+ * Data file names contain a unique attempt ID, so a delayed upload never overwrites another file. Readers
+ * therefore take the names from the manifest.
  */
 import { holds } from '../rules.js';
 
 export const manifestName = 'manifest.json';
-/** What a manifest becomes when its backup goes: from then on the time runs after which its files follow. */
+/** Name that the manifest gets when its backup expires. This starts the grace period for the data files. */
 export const expiredName = 'expired';
 
-/** Files in a timeline directory that name its newest good backup and its newest mark. */
+/** Files in a timeline directory that point to its latest successful backup and its latest restore point. */
 export const pointerNames = { backup: 'latest-backup.json', mark: 'latest-mark.json' } as const;
 
 const homeLength = 8;
 const partitionDigits = 3;
 
-/** `life`: of the ring's notes, '' if they do not say. `home`: of the ring store, '' if nobody named it. */
+/**
+ * Returns the timeline directory of a cluster incarnation, relative to the target.
+ *
+ * @param life - The cluster incarnation from the ring metadata, or '' if none is recorded.
+ * @param home - The deployment ID of the ring store, or '' if none is configured.
+ */
 export function storeFolder(clusterId: string, life: string, home: string): string {
   const ofHome = home === '' || !holds('own-folder-for-each-life') ? '' : `-${home.slice(0, homeLength)}`;
   return `${safeName(clusterId)}/${safeName(life === '' ? 'first' : life)}${safeName(ofHome)}`;
@@ -33,6 +38,7 @@ export function pathIn(folder: string, name: string): string {
   return folder === '' || folder === '.' ? name : `${folder}/${name}`;
 }
 
+/** Returns the directory of backup `id` within a timeline directory. */
 export function backupFolder(folder: string, id: string): string {
   return `${folder}/backups/${id}`;
 }
@@ -50,12 +56,16 @@ export function isDataFileName(name: string): boolean {
   return /^(p\d+|tail)-.*\.sqlite\.gz(\.age)?$/.test(name);
 }
 
-/** Of one life: the folder of what was committed since, see `log-mark.ts`. */
+/** Returns the log archive directory of a timeline. See `log-mark.ts`. */
 export function logFolder(folder: string): string {
   return pathIn(folder, 'log');
 }
 
-/** Within the log's folder. `isoTime`: as `toISOString` writes it. */
+/**
+ * Returns the name of a log archive file, relative to the log directory.
+ *
+ * @param isoTime - A time in the format of `Date.toISOString`.
+ */
 export function logFileName(isoTime: string, worker: string, attempt: string, part: number): string {
   const [day = '', time = ''] = isoTime.split('T');
   const second = time.replace(/\..*$/, '').replaceAll(':', '-');
@@ -64,17 +74,17 @@ export function logFileName(isoTime: string, worker: string, attempt: string, pa
 
 const markDigits = 10;
 
-/** Within the log's folder. Sorted by name they are in their order. */
+/** Returns the name of a restore point file, relative to the log directory. Names sort by `number`. */
 export function logMarkName(number: number, isoTime: string, attempt: string): string {
   return `${logMarkPrefix(number)}${isoTime.replaceAll(':', '-')}-${attempt}.json`;
 }
 
-/** Returns the start of the name of the mark with this number, relative to the log directory. */
+/** Returns the name prefix of the restore point with this number, relative to the log directory. */
 export function logMarkPrefix(number: number): string {
   return `marks/${String(number).padStart(markDigits, '0')}-`;
 }
 
-/** Null for any other file. `isoTime`: of the instant that it marks. */
+/** Parses the name of a restore point into its number and time. Returns null for any other file. */
 export function parseLogMarkName(name: string): { number: number; isoTime: string } | null {
   const found = /(?:^|\/)marks\/(\d+)-(\d{4}-\d\d-\d\dT)(\d\d)-(\d\d)-([\d.]+Z)-\w+\.json$/.exec(name);
   if (found === null) return null;
@@ -82,13 +92,13 @@ export function parseLogMarkName(name: string): { number: number; isoTime: strin
   return { number: Number(number), isoTime: `${day}${hour}:${minute}:${second}` };
 }
 
-/** What every file system and every object store takes. */
+/** Converts text to a path segment that is valid in every file system and object store. */
 export function safeName(text: string): string {
   const name = text.replace(/[^\w.-]/g, '_');
   return /^\.+$/.test(name) ? name.replaceAll('.', '_') : name;
 }
 
-/** A path within a target, as it may come from a manifest: nothing gets out of there. */
+/** Returns whether a relative path, such as one from a manifest, is certain to stay inside the target. */
 export function isSafePath(path: string): boolean {
   return path.split('/').every((part) => /^[\w.-]+$/.test(part) && !/^\.+$/.test(part));
 }
@@ -105,7 +115,7 @@ export function mayContainBackups(folder: string): boolean {
   return isCluster || isTimeline || isInTimeline || isBackupId(name);
 }
 
-/** By the time at which it began, as `toISOString` writes it; sorted by name they are sorted by age. */
+/** Returns the ID of a backup that started at `isoTime` (`Date.toISOString`). IDs sort chronologically. */
 export function backupIdOf(isoTime: string): string {
   return isoTime.replace(/\.\d+Z$/, 'Z').replaceAll(':', '-');
 }

@@ -1,7 +1,9 @@
 /**
- * The versions of what is restored. Each keeps its place in the log and gets a new epoch, above all that the
- * lost store ever gave out: so no client sees a version again that had another value, or one that goes down.
- * The epoch also stands inside some values, where one key speaks of another's version.
+ * Rewrites the versions that are embedded in restored data.
+ *
+ * A restored version keeps its `seq` and gets a new epoch, higher than any that the original cluster
+ * allocated. Clients therefore never see a version decrease or be reused for a different value. Some values
+ * refer to the version of another key, and must be updated to match.
  */
 import { deadlineKey, formatDeadline, parseDeadline } from '../protocol/expiry.js';
 import { decodeResult, encodeResult } from '../protocol/transaction.js';
@@ -9,7 +11,7 @@ import { WireError } from '../protocol/wire.js';
 
 const deadlines = deadlineKey(new Uint8Array(0));
 
-/** A value as it has to be beside other rows of the new epoch. */
+/** Returns the value to restore for `key`. Only expiry records change: their version gets the new epoch. */
 export function valueInEpoch(key: Uint8Array, value: Uint8Array, epoch: number): Uint8Array {
   const isDeadline = deadlines.every((byte, at) => key[at] === byte);
   if (!isDeadline) return value;
@@ -17,7 +19,10 @@ export function valueInEpoch(key: Uint8Array, value: Uint8Array, epoch: number):
   return formatDeadline({ ...deadline, version: { ...deadline.version, epoch } });
 }
 
-/** What a transaction answered, for those who repeat it. One that cannot be read stays as it is. */
+/**
+ * Moves the versions in a transaction result, which is stored for idempotent retries, to the new epoch. A
+ * result that cannot be decoded is returned unchanged.
+ */
 export function resultInEpoch(result: Uint8Array, epoch: number): Uint8Array {
   if (result.length === 0) return result;
   try {

@@ -1,53 +1,55 @@
 /**
- * Which instants of a store can be restored: those that backups show, and all between a backup and the newest
- * mark that the archived log leads to from there. What is unclear, or lies in a gap, is refused.
+ * Computes the points in time to which a cluster can be restored: the cut of each backup, and any time
+ * between a backup and the latest restore point that the log archive reaches from it. Times that are
+ * ambiguous or fall into a gap are rejected.
  */
 import type { StoredBackup } from './choose-backup.js';
 import { reachesMark } from './log-mark.js';
 import type { LogMark } from './log-mark.js';
 import { logFolder } from './names.js';
 
-/** What the name of a mark tells. */
+/** A restore point, as described by its file name. */
 export interface NamedMark {
-  /** Within the target. */
+  /** File name, relative to the target. */
   name: string;
   number: number;
   wallMs: number;
 }
 
-/** Marks between which nothing is missing. */
+/** A contiguous log range: restore points with no entries missing between them. */
 export interface LogStretch {
-  /** Of one life of the store. */
+  /** The timeline directory. */
   folder: string;
-  /** In their order. */
+  /** Restore points, oldest first. */
   marks: readonly NamedMark[];
-  /** What the last of them says. */
+  /** Content of the last restore point. */
   last: LogMark;
 }
 
-/** Where nothing but a backup is there, both are its instant. */
+/** A recovery window. For a backup without a log archive, both bounds are the time of its cut. */
 export interface RestorableRange {
   fromMs: number;
   toMs: number;
 }
 
+/** A recovery point: a base backup, optionally rolled forward to a restore point. */
 export interface Instant {
   backup: StoredBackup;
-  /** Up to which the log is read; null where the backup shows the instant itself. */
+  /** Restore point up to which the log is replayed, or null if the backup alone is sufficient. */
   mark: NamedMark | null;
   wallMs: number;
 }
 
 const upToMark = '@';
 
-/** `folder`: of a backup, within its target. */
+/** Returns the timeline directory that contains the backup directory `folder`, relative to the target. */
 export function lifeOf(folder: string): string {
   return folder.split('/').slice(0, -2).join('/');
 }
 
 const instantOf = ({ manifest }: StoredBackup): number => manifest.mark?.wallMs ?? 0;
 
-/** Returns the backups from which the log leads to the last mark of the range, newest first. */
+/** Returns the backups that can be rolled forward to the last restore point of the range, newest first. */
 function basesOf({ folder, marks, last }: LogStretch, backups: readonly StoredBackup[]): StoredBackup[] {
   const [oldest] = marks;
   // Retention prunes the start of the log, and keeps weekly and monthly backups that are older than the rest.
@@ -64,7 +66,7 @@ function rangeOf(stretch: LogStretch, backups: readonly StoredBackup[]): Restora
   return { fromMs: instantOf(oldest), toMs: Math.max(instantOf(oldest), stretch.last.wallMs) };
 }
 
-/** The newest last. */
+/** Returns all recovery windows, sorted by end time. */
 export function restorableRanges(
   backups: readonly StoredBackup[],
   stretches: readonly LogStretch[],
@@ -98,7 +100,7 @@ export function instantAt(
   return exact === undefined ? null : broughtTo(exact, undefined);
 }
 
-/** The last instant up to then that can be restored; null if there is none. */
+/** Returns the latest recovery point at or before `atMs`, or null if there is none. */
 export function lastBefore(
   backups: readonly StoredBackup[],
   stretches: readonly LogStretch[],
@@ -116,15 +118,15 @@ function broughtTo(backup: StoredBackup, mark: NamedMark | undefined): Instant {
 }
 
 /**
- * One text for what is restored: the folder of the backup, and behind an @ the mark up to which the log is
- * read.
+ * Formats a recovery point as the backup's directory, followed by `@` and the name of the restore point if
+ * there is one.
  */
 export function formatInstant({ backup, mark }: Pick<Instant, 'backup' | 'mark'>): string {
   if (mark === null) return backup.folder;
   return `${backup.folder}${upToMark}${mark.name.split('/').at(-1) ?? ''}`;
 }
 
-/** `mark`: its name within the target; null without one. */
+/** Parses the output of {@link formatInstant}. `mark` is relative to the target, or null if absent. */
 export function parseInstant(text: string): { folder: string; mark: string | null } {
   const at = text.indexOf(upToMark);
   if (at < 0) return { folder: text, mark: null };

@@ -1,48 +1,49 @@
 /**
- * What the controller asks of the workers while a store is made from a backup, and how far each is. Every
- * question says all that is wanted, so it can be repeated, and come from another controller than the one
- * before.
+ * Messages between the controller and the workers while a cluster is restored from a backup.
+ *
+ * Every request carries the complete desired state, so it is idempotent and may come from a different
+ * controller than the previous one.
  */
 import { identifier } from '../protocol/message-fields.js';
 import { ascii, list, optional, position, struct, time, u16, u32 } from '../protocol/wire.js';
 import type { Decoded } from '../protocol/wire.js';
 
 const partitions = list(u16, 65_536);
-/** Of a backup within its target, and the mark up to which it is brought, as `formatInstant` writes them. */
+/** The recovery point (backup directory and optional restore point), as written by `formatInstant`. */
 const folder = ascii(512);
 
 export const restoreRequest = struct({
   requestId: position,
-  /** A `WantedRestore` as JSON in ASCII. */
+  /** The restore source: a `WantedRestore` serialized as ASCII JSON. */
   wanted: ascii(8_192),
-  /** What this worker is to make a store of; null: it only looks for the backup. */
+  /** The data from which the worker must build its local store, or null to only locate the backup. */
   order: optional(struct({ folder, epoch: position, partitions })),
 });
 
 export const restoreReport = struct({
   requestId: position,
-  /** Not '': why it cannot be done, as a sentence. */
+  /** Error message if the restore cannot proceed, otherwise ''. */
   failed: ascii(512),
-  /** The backup that was begun with, or else the one that is wanted; null while it is looked for. */
+  /** The backup already being restored, or else the requested one. Null until it has been found. */
   found: optional(
     struct({
       folder,
       partitionCount: u32,
-      /** No epoch that was given before the backup ended is above it. */
+      /** Upper bound of all epochs allocated before the backup completed. */
       highestEpoch: position,
-      /** The instant that it shows, and when it was finished, by the clocks of that time. */
+      /** Time of the recovery point and of the backup's completion, on the original cluster's clocks. */
       instantMs: time,
       endedAtMs: time,
     }),
   ),
-  /** What has been begun here. */
+  /** The restore that this worker has started, or null if there is none. */
   made: optional(
     struct({
       epoch: position,
       partitions,
-      /** So many of them are loaded. */
+      /** Number of partitions loaded so far. */
       loaded: u32,
-      /** Of the new store; '' until it is whole. */
+      /** ID of the new local store, or '' until it is complete. */
       storeId: identifier,
     }),
   ),
@@ -60,12 +61,12 @@ export function isSameOrder(one: Omit<RestoreOrder, 'folder'>, other: Omit<Resto
 
 const saying = ' says: ';
 
-/** What is awaited while a worker cannot read the backup. */
+/** Returns the controller's `awaited` status text for a worker that cannot read the backup. */
 export function failureText(worker: string, failed: string): string {
   return `the backup to be restored. ${worker}${saying}${failed}`;
 }
 
-/** What the worker said; null if this tells of no failure. */
+/** Extracts the worker's error from a {@link failureText}. Returns null for any other text. */
 export function failureIn(awaited: string): string | null {
   const at = awaited.indexOf(saying);
   return at < 0 ? null : awaited.slice(at + saying.length);

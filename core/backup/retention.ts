@@ -2,11 +2,12 @@
  * Backup retention: decides which backups and which files of the log archive are deleted.
  *
  * A backup is retained if any of these needs it: the policy, the policy of the schedule that created it, its
- * `keepUntil` time, or the point-in-time recovery window. The newest good backup is always retained. Deletion
- * has two steps: the manifest first, and the data files two days later, so that running restores can finish.
+ * `keepUntil` time, or the point-in-time recovery window. The latest successful backup is always retained.
+ * Deletion has two steps: the manifest first, and the data files two days later, so that running restores can
+ * finish.
  *
  * A backup dated in the future (created while a clock was ahead) is retained and not counted. Otherwise it
- * would remain the newest backup, and every new one would be deleted immediately.
+ * would remain the latest backup, and every new one would be deleted immediately.
  */
 import { holds } from '../rules.js';
 import { periodOf } from './calendar.js';
@@ -14,9 +15,12 @@ import type { Period } from './calendar.js';
 import type { Manifest } from './manifest.js';
 import { parseLogMarkName } from './names.js';
 
-/** Of each kind, the newest backup of so many periods that have one. */
+/**
+ * Retention counts. `daily: 7`, for example, retains the latest backup of each of the last seven days that
+ * have a backup.
+ */
 export interface Keep {
-  /** The newest ones, whenever they were made. */
+  /** Number of latest backups to retain, regardless of their age. */
   last: number;
   hourly: number;
   daily: number;
@@ -64,6 +68,7 @@ export const keepNoLog = 0;
 
 const periods: readonly Period[] = ['hourly', 'daily', 'weekly', 'monthly', 'yearly'];
 
+/** Grace period before the files of an expired backup or an obsolete log range are deleted. */
 export const filesStayMs = 48 * 3_600_000;
 
 /** Returns the policy that retains exactly the backups that at least one of `policies` retains. */
@@ -101,7 +106,7 @@ export function planRetention(
   if (logMs !== keepNoLog && holds('log-keeps-its-base'))
     for (const base of [...basesOfWindow(good, logMs, archive), ...futureBases(good, logMs, archive)])
       kept.add(base);
-  // A partial backup is useful only until there is a newer good one.
+  // A partial backup is useful only until there is a newer successful one.
   const isOfUse = ({ outcome, begunAtMs }: KeptBackup) =>
     outcome === 'partial' && begunAtMs > (newestGood?.begunAtMs ?? -Infinity);
   return newestFirst
@@ -129,9 +134,9 @@ function selectedBy(keep: Keep, newestFirst: readonly KeptBackup[]): KeptBackup[
 
 /**
  * Returns, for each log range in the recovery window, the backup needed for its earliest restore point in the
- * window. The archive as a whole also counts as a range, in case some of its marks cannot be read.
+ * window. The entire archive also counts as a range, in case some of its restore points cannot be read.
  *
- * @param good - The good backups, newest first.
+ * @param good - The successful backups, newest first.
  */
 function basesOfWindow(good: readonly KeptBackup[], logMs: number, archive: ArchivedRanges): KeptBackup[] {
   const startMs = archive.endMs - logMs;
@@ -147,7 +152,7 @@ function basesOfWindow(good: readonly KeptBackup[], logMs: number, archive: Arch
  * window's length. Without them, a policy shorter than the window would delete every successor of the current
  * base, and neither that base nor the log after it could ever be deleted.
  *
- * @param good - The good backups, newest first.
+ * @param good - The successful backups, newest first.
  */
 function futureBases(good: readonly KeptBackup[], logMs: number, { endMs }: ArchivedRanges): KeptBackup[] {
   const firstOfPeriod = new Map(good.map((backup) => [Math.floor(instantOf(backup) / logMs), backup]));
@@ -171,16 +176,17 @@ export function logNeededFromMs(
 
 export interface LogFile {
   name: string;
-  /** By the clock of the target. */
+  /** Modification time on the target's clock. */
   changedAtMs: number;
 }
 
 /**
- * Returns the names of the log archive files to delete, in a safe order: oldest mark first, segments last.
- * Files are kept two days longer than needed, so that running restores can finish.
+ * Returns the names of the log archive files to delete, in a safe order: oldest restore point first, segments
+ * last. Files are kept two days longer than needed, so that running restores can finish.
  *
- * A segment can be much older than the mark that lists it, for example if the cluster was unavailable in
- * between. It is always newer than the mark two before that one, so that mark determines the cutoff.
+ * A segment can be much older than the restore point that lists it, for example if the cluster was
+ * unavailable in between. It is always newer than the restore point two before that one, which therefore
+ * determines the cutoff.
  */
 export function planLogDeletion(files: readonly LogFile[], neededFromMs: number): string[] {
   const marks = files.flatMap((file) => {
@@ -193,20 +199,20 @@ export function planLogDeletion(files: readonly LogFile[], neededFromMs: number)
   const cutoffMs = old.at(-3)?.changedAtMs;
   if (cutoffMs === undefined) return [];
   const segments = files.filter(({ name, changedAtMs }) => changedAtMs < cutoffMs && !parseLogMarkName(name));
-  // The last old mark stays: replay starts at the last mark before its base backup.
+  // Keep the last old restore point: replay starts at the last one before its base backup.
   return [...old.slice(0, -1), ...segments].map(({ name }) => name);
 }
 
-/** What lies in the folder of one backup, as its target tells it. */
+/** State of one backup directory, according to the target's listing. */
 export interface BackupFolderFacts {
   hasManifest: boolean;
-  /** When its manifest was deleted; null if nothing says so. */
+  /** Time at which the backup expired, or null if there is no record of that. */
   expiredAtMs: number | null;
-  /** Of the file that was written last. */
+  /** Modification time of the most recently written file. */
   newestAtMs: number;
 }
 
-/** The files of an expired backup, or of one that never became any, are not needed by anybody any more. */
+/** Returns whether the files of an expired or never completed backup have outlived their grace period. */
 export function areFilesOver(facts: BackupFolderFacts, wallMs: number): boolean {
   const { hasManifest, expiredAtMs, newestAtMs } = facts;
   if (hasManifest) return false;
@@ -214,7 +220,7 @@ export function areFilesOver(facts: BackupFolderFacts, wallMs: number): boolean 
   return wallMs - since >= filesStayMs || !holds('files-outlive-manifest');
 }
 
-/** Of a text such as `daily=7,weekly=4`, which was checked before. */
+/** Parses an already validated retention policy such as `daily=7,weekly=4`. */
 export function parseKeep(text: string): Keep {
   const keep = { ...keepNothingMore };
   for (const item of text.split(',')) {

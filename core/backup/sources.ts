@@ -1,21 +1,26 @@
 /**
- * Which worker reads which partition for a backup: level backups, evenly, and a primary only where there is
- * nobody else, since clients wait for what a primary does.
+ * Selects the worker that reads each partition for a backup. Partitions are spread evenly over in-sync
+ * followers. The primary is used only as a last resort, because load on it delays clients.
  */
 import { isPresent } from '../control/workers/worker-directory.js';
 import type { WorkerDirectory, WorkerFacts } from '../control/workers/worker-directory.js';
 import { sameIdentity } from '../ring/ring-record.js';
 import type { Identity, PartitionRecord, RingRecord, WorkerId } from '../ring/ring-record.js';
 
+/** The cluster state from which backup sources are selected. */
 export interface SourceFacts {
   record: RingRecord;
   workers: WorkerDirectory;
 }
 
-/** From the best on; those of equal worth in one list. */
+/** Groups of equally suitable workers, best group first. */
 type Candidates = readonly (readonly WorkerId[])[];
 
-/** `isUrgent`: without a primary, nobody can say who is level, and anybody will do. */
+/**
+ * Returns the workers that can read a partition for a backup.
+ *
+ * @param isUrgent - Accept any intact replica if no primary is serving to report which ones are in sync.
+ */
 export function candidatesFor(
   { record, workers }: SourceFacts,
   partition: number,
@@ -31,7 +36,7 @@ export function candidatesFor(
   return [fit.filter(isLevel).map(({ id }) => id), primary.map(({ id }) => id)];
 }
 
-/** It takes orders that have to do with backups. */
+/** Returns whether the worker can accept backup commands. */
 export function canTakePart({ connected, leaving, runId }: WorkerFacts): boolean {
   return connected && !leaving && runId !== '';
 }
@@ -43,7 +48,7 @@ function canArchive(facts: WorkerFacts | undefined, voter: Identity, partition: 
   return isWhole && canTakePart(facts);
 }
 
-/** Backups in sync, as the primary says; null if none serves. */
+/** Returns the followers that the primary reports as in sync, or null if no primary is serving. */
 function levelVoters(
   { epoch, primary }: PartitionRecord,
   workers: WorkerDirectory,
@@ -57,8 +62,10 @@ function levelVoters(
 }
 
 /**
- * Gives each partition to one of its candidates, those with the fewest first. `load`: what each worker has to
- * do already; it is brought up to date. Partitions without any are left out.
+ * Assigns each partition to the least loaded of its best candidates, starting with the partitions that have
+ * the fewest. Partitions without a candidate are omitted.
+ *
+ * @param load - Number of partitions already assigned to each worker. It is updated in place.
  */
 export function shareOut(
   candidates: ReadonlyMap<number, Candidates>,

@@ -1,28 +1,28 @@
-/** Where backups go: a folder, a bucket of an object store that speaks S3, or a volume of Kubernetes. */
+/** Specification of a backup target: a directory, an S3-compatible bucket, or a Kubernetes volume. */
 
 export interface S3Place {
   bucket: string;
-  /** Before all names; '' for none. */
+  /** Prefix of all object names, or '' for none. */
   prefix: string;
-  /** '' to take it from the surroundings. */
+  /** Region, or '' to take it from the environment. */
   region: string;
-  /** Of a server other than AWS; '' for AWS. */
+  /** URL of an S3-compatible server, or '' for AWS. */
   endpoint: string;
 }
 
-/** A PersistentVolumeClaim, which a pod of its own hands out to all workers. */
+/** A PersistentVolumeClaim (PVC) that a dedicated pod serves to all workers. */
 export interface ClaimPlace {
-  /** Its name. */
+  /** Name of the PVC. */
   name: string;
-  /** Within the volume; '' for its top. */
+  /** Directory within the volume, or '' for its root. */
   folder: string;
-  /** Of that pod. */
+  /** Host of the pod that serves the volume. */
   host: string;
   port: number;
 }
 
 export type TargetSpec = ({ folder: string } | { s3: S3Place } | { claim: ClaimPlace }) & {
-  /** Public keys of age that what is written there is encrypted to; without any it is not. */
+  /** The age public keys to which data files are encrypted. Without any, files are not encrypted. */
   recipients?: readonly string[];
 };
 
@@ -30,7 +30,10 @@ export function encryptedTo(spec: TargetSpec, recipients: readonly string[]): Ta
   return recipients.length === 0 ? spec : { ...spec, recipients };
 }
 
-/** `s3://BUCKET/PREFIX`, with `?endpoint=URL&region=NAME` if need be; anything else is a folder. */
+/**
+ * Parses a directory path or `s3://BUCKET/PREFIX[?endpoint=URL&region=NAME]`. Returns null if the text is
+ * empty, has another URL scheme, or is not a valid S3 URL.
+ */
 export function parseTarget(text: string): TargetSpec | null {
   if (!text.startsWith('s3://')) return text === '' || /^\w+:\/\//.test(text) ? null : { folder: text };
   const [place = '', query = ''] = text.slice('s3://'.length).split('?', 2);
@@ -50,7 +53,7 @@ function optionOf(text: string): [name: string, value: string] {
   return at < 0 ? [text, ''] : [text.slice(0, at), text.slice(at + 1)];
 }
 
-/** As `parseTarget` takes it; a volume, which nobody types, as JSON. */
+/** Formats a target for {@link parseTarget}. A PVC has no command-line syntax and is formatted as JSON. */
 export function formatTarget(spec: TargetSpec): string {
   if ('folder' in spec) return spec.folder;
   if ('claim' in spec) return JSON.stringify(spec);
@@ -61,7 +64,7 @@ export function formatTarget(spec: TargetSpec): string {
   return describeTarget(spec) + (options.length === 0 ? '' : `?${options.join('&')}`);
 }
 
-/** For people. */
+/** Returns a human-readable description of the target. */
 export function describeTarget(spec: TargetSpec): string {
   if ('folder' in spec) return spec.folder;
   if ('claim' in spec) return `the volume ${spec.claim.name}`;
@@ -69,12 +72,12 @@ export function describeTarget(spec: TargetSpec): string {
   return `s3://${bucket}${prefix === '' ? '' : `/${prefix}`}`;
 }
 
-/** Null unless it is one. From another process. */
+/** Validates a target received from another process. Returns null if it is invalid. */
 export function targetSpecOf(value: unknown): TargetSpec | null {
   if (typeof value !== 'object' || value === null) return null;
   const { recipients = [], ...place } = value as Record<string, unknown>;
   const spec = placeOf(place);
-  // Rather none than one whose files anybody can read.
+  // Reject malformed recipients, because ignoring them would write unencrypted files.
   return spec === null || !areTexts(recipients) ? null : encryptedTo(spec, recipients);
 }
 

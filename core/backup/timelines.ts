@@ -28,7 +28,7 @@ export interface Timeline {
   /** Newest first. */
   backups: StoredBackup[];
   unreadable: UnreadableBackup[];
-  /** All marks that are known to have been written, readable or not, in order. */
+  /** All restore points that are known to have been written, readable or not, in order. */
   marks: readonly NamedMark[];
 }
 

@@ -1,23 +1,27 @@
-/** Which backup a new store is to be made from. It travels as JSON in ASCII, and is read where it is used. */
+/** Specifies the backup from which to restore. It is transmitted as ASCII JSON and parsed by its consumer. */
 import { targetSpecOf } from './target-spec.js';
 import type { TargetSpec } from './target-spec.js';
 
 export interface WantedRestore {
   target: TargetSpec;
-  /** The cluster that was backed up; '' where the target has backups of one alone. */
+  /** ID of the source cluster. It may be '' if the target has backups of only one cluster. */
   store: string;
-  /** Name of the backup, such as 2026-12-18T03-17-02Z; '' for the newest that is whole. */
+  /** Backup ID, such as 2026-12-18T03-17-02Z, or '' for the latest complete backup. */
   backup: string;
-  /** The instant to go back to, in milliseconds since 1970; without it the newest, or that of the backup. */
+  /**
+   * Point in time to restore, in milliseconds since the Unix epoch. Defaults to the latest recovery point, or
+   * to the cut of `backup` if that is set.
+   */
   at?: number;
 }
 
+/** Serializes the request as JSON, escaping everything except printable ASCII. */
 export function formatWanted(wanted: WantedRestore): string {
   const escaped = (character: string) => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`;
   return JSON.stringify(wanted).replace(/[^ -~]/g, escaped);
 }
 
-/** Null for anything else. */
+/** Parses the output of {@link formatWanted}. Returns null if the text is invalid. */
 export function parseWanted(text: string): WantedRestore | null {
   let value: unknown;
   try {

@@ -1,6 +1,6 @@
 /**
- * The backups that controllers have ordered of this worker. Each has a child process, and ends with the
- * stream of its controller: who gives no orders any more waits for nothing.
+ * Hosts the backup sessions that controllers have started on this worker. Each session has a child process,
+ * and ends when the connection to its controller closes, because its results are then no longer needed.
  */
 import type { BackupOrder, BackupReport } from '../../core/backup/backup-message.js';
 import type { Logger } from '../../platform/logger.js';
@@ -15,7 +15,7 @@ export interface ArchiveHostOptions {
   replicas: () => ArchivedReplicas;
   report: (controller: string, report: BackupReport) => void;
   logger: Logger;
-  /** A process of its own if it is not said. */
+  /** Starts the archiver. Defaults to spawning a child process. */
   startChild?: (told: (message: FromArchiver) => void, ended: (reason: string) => void) => ArchiveChild;
 }
 
@@ -25,7 +25,7 @@ interface Hosted {
 }
 
 const feedMs = 1_000;
-/** Of one worker: a backup, and somebody who looks through those that there are. */
+/** Maximum number of concurrent sessions per worker, counting both backups and backup listings. */
 const runsMax = 4;
 
 const startArchiver: NonNullable<ArchiveHostOptions['startChild']> = (told, ended) =>
@@ -52,7 +52,7 @@ export class ArchiveHost {
     this.begin(controller, { run, target, folder, id }).order(order);
   }
 
-  /** Who asked hears of it at once: he would wait for an answer until his backup is too late. */
+  /** Reports a failure immediately. Otherwise the controller would wait until the backup's deadline. */
   private refuse(controller: string, order: Exclude<BackupOrder, { type: 'end' }>): void {
     const { replicas, report } = this.options;
     const nobody = { send: () => undefined, end: () => undefined };
@@ -67,7 +67,7 @@ export class ArchiveHost {
     const child = startChild(
       (message) => {
         link.run?.told(message);
-        // What is ordered after this needs another child.
+        // Later commands need a new child process.
         if (message.type === 'failed') this.end(place.run);
       },
       (reason) => {

@@ -1,31 +1,31 @@
-/** What a worker and the child that archives its partitions say to each other. */
+/** IPC messages between a worker and the child process that writes its part of a full backup. */
 import type { BackupOrderOf, BackupReport } from '../../core/backup/backup-message.js';
 
-/** Which backup, and where it goes. */
+/** Identifies a backup and its location. */
 export type BackupPlace = Pick<BackupOrderOf<'archive'>, 'run' | 'target' | 'folder' | 'id'>;
 
 export type ToArchiver =
   | { type: 'begin'; place: BackupPlace; worker: string; tablePath: string }
   | { type: 'archive'; partitions: number[] }
-  /** From now on the child is sent what is committed after `afterSeq`. `turn`: of this reading of it. */
+  /** Entries committed after `afterSeq` will be sent from now on. `turn` identifies this read attempt. */
   | { type: 'following'; partition: number; turn: number; epoch: number; afterSeq: number }
-  /** As `packGroups` packs them: all of them committed. */
+  /** Committed entries, encoded by `packGroups`. */
   | { type: 'entries'; packed: Uint8Array }
-  /** What it has of the partition is of no use. */
+  /** The child must discard its state for the partition. */
   | { type: 'drop'; partition: number }
-  /** All up to there was sent. */
+  /** All entries up to these positions have been sent. */
   | { type: 'finish'; round: number; items: { partition: number; epoch: number; seq: number }[] }
   | { type: 'publish'; manifest: Uint8Array }
   | { type: 'survey'; order: BackupOrderOf<'survey' | 'prune'> };
 
 export type FromArchiver =
-  /** It is about to read the partition. */
+  /** The child is about to read the partition and requests its committed entries. */
   | { type: 'follow'; partition: number }
-  /** So many bytes of entries have been dealt with. */
+  /** Acknowledges that `bytes` of entries have been processed. */
   | { type: 'taken'; bytes: number }
-  /** `turn`: of the reading that this is about; 0 if it is about none. */
+  /** A report for the controller. `turn` is the read attempt that it refers to, or 0 for none. */
   | { type: 'report'; turn: number; report: BackupReport }
   /** A row does not match its checksum. */
   | { type: 'damaged'; partition: number; reason: string }
-  /** It can do nothing more. */
+  /** The child has failed permanently. */
   | { type: 'failed'; reason: string };

@@ -1,6 +1,6 @@
 /**
- * The process that makes backups: a child of the worker, started when it is needed, which gives way to all
- * other work. It alone loads what a target needs, and reads its credentials.
+ * Entry point of the process that writes full backups. The worker starts it on demand, and it runs at low
+ * priority. The target's client library and credentials are loaded here instead of in the worker.
  */
 import { randomId } from '../../platform/random.js';
 import type { FromArchiver, ToArchiver } from './archive-messages.js';

@@ -1,7 +1,7 @@
 /**
- * One backup on one worker, as the worker's own thread sees it: it sends the child what is committed in the
- * partitions that the child archives, and passes reports on. Where the log has gone on without it, the
- * partition is read again.
+ * The part of a backup session that runs on the worker's main thread. It sends the committed entries of the
+ * assigned partitions to the child process and forwards the child's reports to the controller. If a log is
+ * compacted before its entries were sent, the partition is reported as lost so that it is read again.
  */
 import type { BackupOrder, BackupOrderOf, BackupReport } from '../../core/backup/backup-message.js';
 import { reasonText } from '../../core/backup/backup-message.js';
@@ -11,7 +11,7 @@ import type { FromArchiver, ToArchiver } from './archive-messages.js';
 import { CommittedFeed } from './committed-feed.js';
 import type { ReplicasToFollow } from './committed-feed.js';
 
-/** What it needs of the worker. */
+/** The worker's replicas, as needed by a backup session. */
 export interface ArchivedReplicas extends ReplicasToFollow {
   foundCorruption(partition: number | null): void;
 }
@@ -22,14 +22,14 @@ export interface ArchiveChild {
 }
 
 export class ArchiveRun {
-  /** What the child is to read, or has read: those too that wait for their turn. */
+  /** Partitions assigned to the child, including those that are still queued. */
   private readonly ordered = new Set<number>();
-  /** Of each partition that the child reads, or has read: which reading of it. */
+  /** ID of the current read attempt of each partition that the child is reading or has read. */
   private readonly turns = new Map<number, number>();
   private turn = 0;
   private readonly committed: CommittedFeed;
   private finishing: BackupOrderOf<'finish'> | null = null;
-  /** What the child owes an answer to, besides its partitions. */
+  /** The report that the child still has to send for a `publish`, `survey` or `prune` command. */
   private awaited: 'published' | 'surveyed' | null = null;
   private isOver = false;
 
@@ -71,8 +71,8 @@ export class ArchiveRun {
   }
 
   /**
-   * Where no position was named, as far as this replica has come by now: clients go on writing, so there is
-   * never a moment at which nothing is left to be sent.
+   * Replaces a `seq` of 0 with the replica's current commit position. The end must be fixed, because the feed
+   * never runs empty while clients keep writing.
    */
   private withEnd({ partition, seq }: BackupOrderOf<'finish'>['items'][number]) {
     return { partition, seq: seq === 0 ? (this.replica(partition)?.log.durableCommitSeq ?? 0) : seq };
@@ -116,7 +116,9 @@ export class ArchiveRun {
     return this.replicas.inspect().find((replica) => replica.partition === partition);
   }
 
-  /** From what the table certainly shows: the child reads it after this. */
+  /**
+   * Starts feeding entries after the applied position, which the child's later table read is sure to cover.
+   */
   private follow(partition: number): void {
     const log = this.replica(partition)?.log;
     if (log === undefined) return this.lost([partition], 'this worker has no replica of the partition');
@@ -141,7 +143,7 @@ export class ArchiveRun {
     this.report({ type: 'lost', run: this.run, partitions, reason: reasonText(reason) });
   }
 
-  /** To be called now and then: sends what has been committed since. */
+  /** Sends newly committed entries to the child. Call it periodically. */
   feed(): void {
     const held = new Set(this.replicas.inspect().map(({ partition }) => partition));
     const gone = [...this.turns.keys()].filter((partition) => !held.has(partition));
@@ -150,7 +152,7 @@ export class ArchiveRun {
     if (!this.isOver) this.finish();
   }
 
-  /** Once the child has been sent all up to where it is to end. */
+  /** Forwards a pending `finish` command once the child has been sent all entries up to its positions. */
   private finish(): void {
     const { finishing } = this;
     if (finishing === null) return;
@@ -173,7 +175,7 @@ export class ArchiveRun {
     this.child.send({ type: 'finish', round: finishing.round, items });
   }
 
-  /** It can do nothing more: what it had is lost. */
+  /** Ends the session after the child has failed, and reports all outstanding work as failed. */
   childEnded(reason: string): void {
     if (this.isOver) return;
     const partitions = [...this.ordered];

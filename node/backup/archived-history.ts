@@ -1,6 +1,6 @@
 /**
- * What a key had before, as the archived log tells it: days after the workers have forgotten. The newest
- * files are read first, and no more of them than somebody wants to hear of.
+ * Reads the version history of a key from the log archive, which reaches back much further than the workers'
+ * logs. Files are read lazily, newest first, so only as many are fetched as the caller consumes.
  */
 import path from 'node:path';
 import Database from 'better-sqlite3';
@@ -21,7 +21,7 @@ export interface ArchivedVersion {
   isDelete: boolean;
   contentType: string;
   value: Uint8Array;
-  /** By the clock of the partition's log. */
+  /** Time of the change on the partition's log clock. */
   logTimeMs: number;
 }
 
@@ -67,7 +67,7 @@ async function* versionsOfTimeline(
     for await (const { content: mark } of marksBackwards(marks, readMark)) {
       const found = await versionsIn(mark, key, fetched);
       for (const version of found) {
-        // Two files may have told of it.
+        // Files can overlap, so skip duplicates.
         if (version.seq < lastSeq) yield version;
         lastSeq = Math.min(lastSeq, version.seq);
       }

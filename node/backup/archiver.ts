@@ -1,6 +1,7 @@
 /**
- * Writes the files of one backup on one worker, in a process of its own: partition by partition, and beside
- * that what is committed meanwhile. One file of each kind is in memory at a time.
+ * Writes one worker's files of a full backup, in a child process. It writes the rows one partition at a time,
+ * and concurrently writes newly committed entries to tail files. Only one file of each kind is filled in
+ * memory at a time.
  */
 import path from 'node:path';
 import type { BackupReport } from '../../core/backup/backup-message.js';
@@ -24,20 +25,20 @@ export interface ArchiverOptions {
   worker: string;
   tablePath: string;
   target: Target;
-  /** Part of the names of all files: differs from that of any other attempt. */
+  /** Unique attempt ID, included in all file names. */
   attempt: string;
-  /** With more, a file ends. */
+  /** Size at which a file is closed and the next one is started. Defaults to `fullFileBytes`. */
   fileBytes?: number;
   send: (message: FromArchiver) => void;
 }
 
-/** A partition whose rows are being read, or were. */
+/** State of a partition whose rows are being read or have been read. */
 interface Reading {
   turn: number;
   epoch: number;
-  /** Its entries are sent from here on. */
+  /** The worker sends the entries after this position. */
   afterSeq: number;
-  /** Up to here its committed entries are in the tail. */
+  /** Position up to which committed entries have been added to the tail. */
   through: number;
   begin: () => void;
 }
@@ -50,9 +51,11 @@ export class Archiver {
   private tail: TailFile;
   private readonly tailFiles: BackupFile[] = [];
   private tailCount = 0;
-  /** The tail before this one, on its way: a slow target does not keep entries waiting. */
+  /**
+   * Upload of the previous tail file. It runs in the background so that a slow target does not block entries.
+   */
   private upload: Promise<void> = Promise.resolve();
-  /** Messages are dealt with in their order, one after the other. */
+  /** Promise chain that processes messages sequentially, in order of arrival. */
   private order: Promise<void> = Promise.resolve();
   private readonly table: TableArchive;
 
@@ -99,7 +102,7 @@ export class Archiver {
   private drop(partition: number): void {
     const reading = this.readings.get(partition);
     this.readings.delete(partition);
-    // Whoever waits for a beginning finds that there is none.
+    // Wake up a pending `follow`, whose caller then finds that the partition was dropped.
     reading?.begin();
     const queued = this.queue.indexOf(partition);
     if (queued >= 0) this.queue.splice(queued, 1);
@@ -108,7 +111,7 @@ export class Archiver {
   private async archive(partition: number): Promise<void> {
     const { run } = this.options.place;
     const reading = await this.follow(partition);
-    // Else it was dropped, and the worker has said so already.
+    // False once the partition has been dropped, which needs no further report.
     const isWanted = () => this.readings.get(partition) === reading;
     if (!isWanted()) return;
     const { turn, epoch, afterSeq } = reading;
@@ -129,7 +132,7 @@ export class Archiver {
     }
   }
 
-  /** Before anything is read, so that no entry is missing between the rows and the tail. */
+  /** Subscribes to committed entries before any row is read, so there is no gap between rows and tail. */
   private async follow(partition: number): Promise<Reading> {
     const nothing = { turn: 0, epoch: 0, afterSeq: 0, through: 0 };
     const reading: Reading = { ...nothing, begin: () => undefined };
@@ -156,7 +159,7 @@ export class Archiver {
 
   private async addEntries(packed: Uint8Array): Promise<void> {
     try {
-      // Of its own: a view on a larger buffer would be read from where that begins.
+      // Copy the bytes: `packed` may be a view into a larger buffer, which would be decoded from offset 0.
       const groups = unpackGroups(new Uint8Array(packed).buffer);
       for (const { partition, entries } of groups) this.addGroup(partition, entries);
       if (this.tail.isFull) await this.endTail();
@@ -184,7 +187,7 @@ export class Archiver {
     const { tail } = this;
     if (tail.isEmpty) return;
     this.tail = new TailFile(this.fileBytes);
-    // There is memory for one on its way.
+    // Allow only one upload at a time, to limit memory use.
     await this.upload;
     this.upload = this.storeTail(tail).catch((error: unknown) => this.lostAll((error as Error).message));
   }
@@ -203,7 +206,7 @@ export class Archiver {
     this.report({ type: 'finished', run, round, items, files: [...this.tailFiles] });
   }
 
-  /** A part of the tail is gone: nothing that was archived here can be brought up to a mark. */
+  /** Fails all partitions after part of the tail was lost, since none of them can reach a cut without it. */
   private lostAll(reason: string): void {
     const partitions = [...this.readings.keys()];
     for (const partition of partitions) this.drop(partition);

@@ -1,7 +1,7 @@
 /**
  * The entry point for every reader of a backup target: verify, full restore, prefix restore and archived
- * history. It selects a recovery point, checks its files and, after damage, finds the latest point that is
- * intact.
+ * history. It selects a recovery point, checks its files and, if they are corrupt, finds the latest point
+ * that is intact.
  */
 import * as choose from '../../core/backup/choose-backup.js';
 import type { Refusal, Scope, StoredBackup, WantedInstant } from '../../core/backup/choose-backup.js';
@@ -20,7 +20,7 @@ import type { ReadMark } from './log-marks.js';
 import { scanTarget } from './scan-target.js';
 import type { Target } from './target.js';
 
-/** No recovery point matches the request, or several do. This does not imply that the target is damaged. */
+/** No recovery point matches the request, or several do. This does not imply that the target is corrupt. */
 export class RefusedSelection extends Error {
   override readonly name = 'RefusedSelection';
 
@@ -44,7 +44,7 @@ export function timeText(wallMs: number): string {
   return new Date(wallMs).toISOString();
 }
 
-/** A snapshot of a target's contents. Each mark is read, and each data file hashed, at most once. */
+/** A snapshot of a target's contents. Each restore point is read, and each data file hashed, at most once. */
 export class BackupCatalog {
   private readonly stretches = new Map<string, Promise<LogStretch[]>>();
   private readonly marks = new Map<string, Promise<LogMark>>();
@@ -78,8 +78,8 @@ export class BackupCatalog {
   }
 
   /**
-   * Selects a recovery point and runs `check` on it. Damage is reported with the latest intact recovery
-   * point.
+   * Selects a recovery point and runs `check` on it. Corruption is reported together with the latest intact
+   * recovery point.
    *
    * @param check - Defaults to {@link checkFiles}.
    * @throws {@link RefusedSelection}, {@link DamagedBackup}
@@ -124,17 +124,19 @@ export class BackupCatalog {
     return all;
   }
 
-  /** @throws {@link DamagedBackup} if the mark is missing or corrupt. */
+  /** Reads a restore point. @throws {@link DamagedBackup} if it is missing or corrupt. */
   readonly readMark = (mark: Pick<NamedMark, 'name'>): Promise<LogMark> =>
     cached(this.marks, mark.name, () => requireMark(this.target, mark));
 
-  /** Returns the marks that a restore of the point reads, newest first. @throws {@link DamagedBackup} */
+  /**
+   * Returns the restore points that restoring the point reads, newest first. @throws {@link DamagedBackup}
+   */
   async marksOf({ backup, mark }: RecoveryPoint): Promise<ReadMark[]> {
     if (mark === null) return [];
     return marksAfter(backup.manifest, mark, this.marksBeside(backup), this.readMark);
   }
 
-  /** Returns the marks of the backup's timeline, oldest first. */
+  /** Returns the restore points of the backup's timeline, oldest first. */
   marksBeside(backup: StoredBackup): readonly NamedMark[] {
     return this.timelines.find(({ folder }) => folder === lifeOf(backup.folder))?.marks ?? [];
   }
@@ -204,7 +206,7 @@ export class BackupCatalog {
       // A prefix restore without a time must not be led to a point that includes the unwanted change.
       if (wanted.isPrefixRestore === true && wanted.at === undefined) return best;
       const marks = this.marksBeside(backup).filter(({ wallMs }) => wallMs > baseMs && wallMs <= limitMs);
-      // Each mark depends on the earlier ones, so the intact marks form a prefix of the list.
+      // Each restore point depends on the earlier ones, so the intact ones form a prefix of the list.
       for (let [low, high] = [0, marks.length - 1]; low <= high;) {
         const middle = Math.ceil((low + high) / 2);
         const found = await this.ifIntact({ ...request, at: marks[middle]?.wallMs ?? baseMs });

@@ -1,4 +1,4 @@
-/** Reads backups back: which there are, and each partition as it was at the mark. */
+/** Lists the backups in a target, and reads each partition of a backup as of its consistent cut. */
 import { randomBytes } from 'node:crypto';
 import path from 'node:path';
 import type Database from 'better-sqlite3';
@@ -13,37 +13,37 @@ import { readWhole, TargetFailure } from './target.js';
 import type { Target } from './target.js';
 
 export interface FoundBackup {
-  /** Its own, within the target. */
+  /** The backup's directory, relative to the target. */
   folder: string;
   manifest: Manifest;
 }
 
-/** What was committed after a backup: a file as its own `tail`, and where the partition stands by it. */
+/** Entries committed after a backup, in the schema of a tail file, and the position that they lead to. */
 export interface LogAbove {
   position: MarkedPosition;
   tail: Database.Database;
 }
 
 export interface FoundBackups {
-  /** The newest first. */
+  /** Readable backups, newest first. */
   found: FoundBackup[];
-  /** Folders of those whose manifest is damaged, or of a later release. */
+  /** Directories of backups whose manifest is corrupt or was written by a later release. */
   unreadable: string[];
 }
 
-/** Lists the backups whose paths begin with `prefix`. @throws TargetFailure */
+/** Lists the backups whose paths start with `prefix`. @throws TargetFailure */
 export async function findBackups(target: Target, prefix = ''): Promise<FoundBackups> {
   const { backups, unreadable } = await scanTarget(target, prefix);
   return { found: backups, unreadable: unreadable.map(({ folder }) => folder) };
 }
 
-/** Those that can be read, the newest first. */
+/** Lists the readable backups, newest first. */
 export async function listBackups(target: Target, prefix = ''): Promise<FoundBackup[]> {
   const { found } = await findBackups(target, prefix);
   return found;
 }
 
-/** Of a backup that has expired too: whoever begins with one has found it while it was there. */
+/** Reads the manifest, even if the backup has expired since the caller selected it. */
 async function manifestText(target: Target, folder: string): Promise<Buffer> {
   try {
     return await readWhole(target, pathIn(folder, manifestName));
@@ -53,6 +53,7 @@ async function manifestText(target: Target, folder: string): Promise<Buffer> {
   }
 }
 
+/** Reads the partitions of one backup. */
 export class BackupReader {
   private constructor(
     readonly manifest: Manifest,
@@ -60,7 +61,9 @@ export class BackupReader {
   ) {}
 
   /**
-   * `workFolder`: where files lie while they are read; one of its own is made in it, and removed in the end.
+   * Opens the backup in `folder`.
+   *
+   * @param workFolder - Parent of the temporary directory for downloaded files, which `close` removes.
    * @throws DamagedBackup, TargetFailure
    */
   static async open(target: Target, folder: string, workFolder: string): Promise<BackupReader> {
@@ -76,7 +79,12 @@ export class BackupReader {
     }
   }
 
-  /** To be closed by the caller: then its rows leave the disk. @throws DamagedBackup, TargetFailure */
+  /**
+   * Opens a partition. The caller must close it, which deletes its downloaded row files.
+   *
+   * @param above - Later entries to apply on top of the backup.
+   * @throws DamagedBackup, TargetFailure
+   */
   async partition(partition: number, above?: LogAbove): Promise<RestoredPartition> {
     const position = this.manifest.partitions.find((found) => found.partition === partition);
     if (position === undefined) throw new DamagedBackup(`Partition ${partition} is not in this backup.`);

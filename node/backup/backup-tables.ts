@@ -1,6 +1,6 @@
 /**
- * The files of a backup: small SQLite databases, compressed, which `gunzip` and `sqlite3` open anywhere. They
- * are filled in memory and leave as one image, so nothing is written to the worker's disk.
+ * Format of backup data files: small gzip-compressed SQLite databases that `gunzip` and `sqlite3` can open.
+ * They are built in memory and serialized in one piece, so nothing is written to the worker's disk.
  */
 import { promisify } from 'node:util';
 import { gzip } from 'node:zlib';
@@ -8,11 +8,13 @@ import Database from 'better-sqlite3';
 import type { BackupFile } from '../../core/backup/manifest.js';
 import { StorageFailure } from '../storage/storage-error.js';
 
-/** 'KVpb' and 'KVpt': what a file is of, in its header. */
+/** SQLite `application_id` of each kind of file: 'KVpb' and 'KVpt'. */
 export const fileKinds = { partition: 0x4b567062, tail: 0x4b567074 } as const;
 export const schemaVersion = 1;
 
-/** Its view leaves out the names that begin with a zero byte: they say when keys end, and who holds a job. */
+/**
+ * Filter for the `entries` views. It hides internal keys (expiry times, job claims), which start with 0x00.
+ */
 const visible = `substr(key, 1, 1) <> x'00'`;
 const replyColumns = `epoch INTEGER NOT NULL,
   idempotency_key TEXT NOT NULL,
@@ -78,29 +80,31 @@ SELECT partition, CAST(key AS TEXT) AS key, epoch || '-' || seq AS version, kind
 FROM changes WHERE ${visible} ORDER BY partition, seq;`,
 } as const;
 
-/** Before compression: with the largest value on top it still stays below 64 MiB. */
+/** Uncompressed size at which a file is full. With one maximum-size value added, it stays below 64 MiB. */
 export const fullFileBytes = 32 * 1024 * 1024;
 const pageBytes = 4_096;
 const rowOverheadBytes = 40;
-/** Most of what a higher one saves costs more processor time than the upload does. */
+/** Higher levels cost more CPU time than they save in upload time. */
 const compression = { level: 1 };
 const compress = promisify(gzip);
 
+/** A complete, compressed data file that is ready for upload. */
 export interface SealedFile extends Omit<BackupFile, 'name' | 'sha256' | 'bytes'> {
   content: Uint8Array;
 }
 
-/** A file that is being filled. */
+/** A data file that is being built in memory. */
 export class FileBeingFilled {
   readonly database: Database.Database;
   rows = 0;
-  /** About what it takes; exact enough to end it in time. */
+  /** Estimated size, accurate enough to decide when the file is full. */
   private bytesTaken = 0;
   private readonly place: 'main' | 'temp';
 
   /**
-   * `reader`: a connection to another file, which may only read. The new one lies in its temporary tables
-   * then, into which SQLite copies rows by itself. It is closed in the end.
+   * @param reader - A connection to the source database, which may be read-only. If given, the file is built
+   *   in its temporary tables so that SQLite can copy rows directly. The connection is closed together with
+   *   the file.
    */
   constructor(
     private readonly kind: keyof typeof schemas,
@@ -118,13 +122,13 @@ export class FileBeingFilled {
     this.database.exec('BEGIN');
   }
 
-  /** To be called for each row, with the bytes of its key and value. */
+  /** Records an added row. `bytes` is the size of its key and value. */
   added(bytes: number): void {
     this.rows += 1;
     this.grown(bytes);
   }
 
-  /** For what is in it besides rows. */
+  /** Adds to the size estimate without counting a row. */
   grown(bytes: number): void {
     const whole = bytes + rowOverheadBytes;
     this.bytesTaken += whole > pageBytes ? Math.ceil(whole / pageBytes) * pageBytes : whole;
@@ -135,8 +139,9 @@ export class FileBeingFilled {
   }
 
   /**
-   * Looks through it once more, and hands it out. @throws StorageFailure if it is not what it should be, as
-   * with broken memory
+   * Checks the file's integrity, then serializes and compresses it.
+   *
+   * @throws StorageFailure if the file is corrupt, for example because of faulty memory.
    */
   async seal(about: Pick<BackupFile, 'partitions' | 'seq'>): Promise<SealedFile> {
     const { database, kind, rows, place } = this;

@@ -1,4 +1,4 @@
-/** The program of the pod that has a volume with backups, see `claim-server.ts`. */
+/** Entry point of the pod that serves a backup volume to the workers. See `claim-server.ts`. */
 import { keyProblems, keySettings } from '../../platform/configuration/key-settings.js';
 import { logSettings } from '../../platform/configuration/observability-settings.js';
 import { integer, text } from '../../platform/configuration/setting.js';

@@ -1,9 +1,10 @@
 /**
- * Hands a folder out to the workers of a cluster, over connections under the cluster's key:
+ * HTTP server that exposes a backup directory to the workers, over connections secured with the cluster key:
  *
  *   PUT /a/b   GET /a/b   DELETE /a/b   GET /?prefix=a/
  *
- * Nobody else gets past the handshake. Many workers send at once, so what comes goes to the disk as it comes.
+ * Clients without the key fail the handshake. Uploads are streamed to disk, because many workers upload
+ * concurrently.
  */
 import { createServer } from 'node:http';
 import type { IncomingMessage, ServerResponse } from 'node:http';
@@ -17,13 +18,14 @@ import { TargetFailure } from './target.js';
 import type { FailureKind, StoredFile } from './target.js';
 
 const handshakeMs = 10_000;
-/** A file of a backup has 64 MiB at most, and a little more once it is encrypted. */
+/** Maximum upload size. A backup file has at most 64 MiB, plus encryption overhead. */
 const bytesMax = 128 * 1024 * 1024;
-/** A slow disk holds up whoever sends; Node.js would refuse them after five minutes. */
+/** Request timeout. A slow disk can delay uploads beyond the Node.js default of five minutes. */
 const requestMs = 3_600_000;
 
 const statusOf: Record<FailureKind, number> = { missing: 404, refused: 403, unreachable: 503 };
 
+/** Maps an HTTP error status from this server to the kind of target failure. */
 export function kindOfStatus(status: number): FailureKind {
   if (status === statusOf.missing) return 'missing';
   return status >= 500 ? 'unreachable' : 'refused';
@@ -46,9 +48,9 @@ async function serve(
   try {
     await answer(folder, request, response);
   } catch (error) {
-    // Half an answer must not look like a whole one.
+    // Destroy the connection so that a partial response does not look complete.
     if (response.headersSent) return void response.destroy();
-    // Who still sends would hear of a broken connection, and not why.
+    // Drain the request first, or a client that is still uploading would see a reset instead of the error.
     await finished(request.resume()).catch(() => undefined);
     const kind = error instanceof TargetFailure ? error.kind : 'unreachable';
     response.writeHead(statusOf[kind]).end((error as Error).message);
@@ -79,7 +81,10 @@ async function answer(
   response.writeHead(204).end();
 }
 
-/** Throws where it is cut off. Whoever does not want all of it leaves the connection as it is. */
+/**
+ * Yields the request body, and throws if it is truncated or too large. Stopping early leaves the connection
+ * open.
+ */
 async function* partsOf(request: IncomingMessage): AsyncGenerator<Buffer> {
   let length = 0;
   const parts = request.iterator({ destroyOnReturn: false }) as AsyncIterable<Buffer>;

@@ -1,6 +1,6 @@
 /**
- * Backups in a volume of Kubernetes, which one pod hands out (`claim-server.ts`): so any access mode will do,
- * and no worker has to be restarted for it. Both ends know each other by the cluster's key.
+ * Backup target on a Kubernetes volume that a single pod serves (see `claim-server.ts`). This works with any
+ * volume access mode and needs no worker restart. Both sides authenticate with the cluster key.
  */
 import { once } from 'node:events';
 import { request } from 'node:http';
@@ -17,14 +17,14 @@ import { kindOfStatus } from './claim-server.js';
 import { TargetFailure } from './target.js';
 import type { StoredFile, Target } from './target.js';
 
-/** Without a byte. */
+/** Idle timeout of a request. */
 const silenceMs = 30_000;
-/** The pod may be on its way to another node. */
+/** Requests are retried because the pod may be moving to another node. */
 const triesMax = 6;
 const firstPauseMs = 500;
 
 /**
- * Reads the cluster key from the file that the parent worker names in the environment.
+ * Reads the cluster key from the file that the parent worker specifies in the environment.
  *
  * @throws {@link TargetFailure} if no key file is set.
  */
@@ -68,14 +68,16 @@ export class ClaimTarget implements Target {
     await readAll(await this.ask('DELETE', this.pathOf(name)));
   }
 
-  /** Of names that need no escapes: addresses would leave the folder by `..`. */
+  /**
+   * Returns the URL path of a file. Rejects names that need escaping or could leave the directory with `..`.
+   */
   private pathOf(name: string): string {
     const whole = this.folder + name;
     if (!isSafePath(whole)) throw new TargetFailure('refused', `'${whole}' cannot be the name of a file`);
     return `/${whole}`;
   }
 
-  /** What is cut off while it is read is a failure of the target too. */
+  /** Yields the response body, and converts an interrupted read into a `TargetFailure`. */
   private async *partsOf(answer: IncomingMessage): AsyncGenerator<Buffer> {
     try {
       for await (const part of answer) yield part as Buffer;
@@ -108,7 +110,7 @@ export class ClaimTarget implements Target {
       try {
         answer = await this.send(key, method, pathname, content);
       } catch (error) {
-        // The key may be changing.
+        // The cluster key may be being rotated, so try the next one.
         cause = error;
         continue;
       }
@@ -136,7 +138,7 @@ export class ClaimTarget implements Target {
     const answered = once(sent, 'response') as Promise<[IncomingMessage]>;
     sent.end(content);
     const [answer] = await answered;
-    // Whoever reads the answer hears of what breaks it.
+    // Later errors reach the caller through the response stream.
     sent.on('error', () => undefined);
     return answer;
   }

@@ -9,10 +9,10 @@ import { retainAfter } from '../../core/replication/state/archive-cursors.js';
 import type { Replica } from '../../core/replication/state/replica.js';
 import { packGroups } from '../storage/entry-batch.js';
 
-/** What it needs of the worker. */
+/** The worker's replicas, as needed by the feed. */
 export interface ReplicasToFollow {
   inspect(): readonly Replica[];
-  /** Committed entries alone. */
+  /** Reads committed entries from a partition's log. */
   readPast(partition: number, read: PastRead, done: (outcome: PastOutcome) => void): void;
 }
 
@@ -20,14 +20,16 @@ export interface FeedOptions {
   replicas: ReplicasToFollow;
   send: (packed: Uint8Array) => void;
   /**
-   * What comes next in the partition is not there any more. `firstSeq`: what is there instead; null if
-   * nothing was found. Answers whether to go on from there.
+   * Called when the next entry of a partition is no longer in the log.
+   *
+   * @param firstSeq - The first entry that is available, or null if none was found.
+   * @returns Whether to continue from `firstSeq`.
    */
   missed: (partition: number, firstSeq: number | null) => boolean;
 }
 
 interface Followed {
-  /** The child was sent all up to here, or gets it with the next message. */
+  /** Position up to which entries have been sent to the child or are buffered for the next message. */
   readSeq: number;
   isReading: boolean;
   /** Allows compaction of the unread entries again; null before the first poll. */
@@ -41,15 +43,18 @@ interface Found {
   entries: readonly Entry[];
 }
 
-/** Of one answer, and about that of one message: more would hold up other work. */
+/** Maximum size of one log read, and approximate size of one message. More would delay other work. */
 const stretchBytesMax = 512 * 1024;
-/** What the child has not dealt with yet. */
+/** Maximum number of bytes that the child has not yet acknowledged. */
 const underWayBytesMax = 8 * 1024 * 1024;
 
 export class CommittedFeed {
   private readonly followed = new Map<number, Followed>();
   private underWayBytes = 0;
-  /** More was there than could be sent: the child's next answer is the time to go on. */
+  /**
+   * Whether more entries were available than could be sent. The child's next acknowledgement resumes the
+   * feed.
+   */
   private isBehind = false;
   private found: Found[] = [];
   private foundBytes = 0;
@@ -75,18 +80,21 @@ export class CommittedFeed {
     return [...this.followed.keys()];
   }
 
-  /** So far it has come, once `send` was called; undefined for a partition that is not followed. */
+  /**
+   * Returns the position read so far, or undefined if the partition is not followed. The child has all
+   * entries up to it once `send` has been called.
+   */
   readSeq(partition: number): number | undefined {
     return this.followed.get(partition)?.readSeq;
   }
 
-  /** The child has dealt with so much. Answers whether it is to have more at once. */
+  /** Records that the child has processed `bytes`. Returns whether the feed should be polled immediately. */
   taken(bytes: number): boolean {
     this.underWayBytes -= bytes;
     return this.isBehind;
   }
 
-  /** Looks for what is new. */
+  /** Polls all followed partitions for newly committed entries. */
   turn(): void {
     this.isBehind = false;
     for (const replica of this.options.replicas.inspect()) {
@@ -110,10 +118,10 @@ export class CommittedFeed {
       const isFollowed = this.followed.get(partition) === followed;
       const entries = isFollowed ? this.wantedOf(partition, read.fromSeq, outcome) : [];
       const last = entries.at(-1);
-      // A long stretch, or too many who look back just now.
+      // The read hit its size limit, or was rejected because too many log reads are in progress.
       if (isFollowed && (last?.seq ?? 0) < committedSeq) this.isBehind = true;
       if (last !== undefined) this.gather(partition, followed, entries);
-      // What else this turn has asked for goes with it.
+      // Wait for the other reads of this poll, so that their entries share one message.
       if (this.readsUnderWay === 0) this.send();
     });
   }
@@ -132,9 +140,9 @@ export class CommittedFeed {
     if (this.foundBytes >= stretchBytesMax) this.send();
   }
 
-  /** What was found and waits for company. */
+  /** Sends the buffered entries to the child. */
   send(): void {
-    // Who has begun anew, or is not followed any more, would take them for a gap.
+    // Skip partitions that were restarted or dropped meanwhile, because the child would see a gap.
     const wanted = this.found.filter(({ partition, followed }) => this.followed.get(partition) === followed);
     this.found = [];
     this.foundBytes = 0;

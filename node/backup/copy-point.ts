@@ -15,7 +15,8 @@ export async function copyPoint(catalog: BackupCatalog, wanted: WantedInstant, t
   const instant = await catalog.selectIntact(wanted);
   const { backup, mark } = instant;
   const marks = (await catalog.marksOf(instant)).map(({ name }) => name);
-  // A mark that precedes the backup shows readers that retention has not pruned the start of the log.
+  // A restore point that precedes the backup shows readers that retention has not pruned the start of the
+  // log.
   const earlier = catalog
     .marksBeside(backup)
     .findLast(({ wallMs }) => wallMs <= instantOfBackup(backup).wallMs);

@@ -1,11 +1,13 @@
 /**
- * Credentials of a backup target as files: a folder with one for each variable that the AWS SDK knows, such
- * as a Secret of Kubernetes becomes. Read by each process that needs them, so that new ones need no restart.
+ * Loads backup target credentials from a directory with one file per AWS SDK environment variable, such as a
+ * mounted Kubernetes Secret. Each process that needs them reads them itself, so rotating them needs no worker
+ * restart.
  */
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import { credentialsVariable } from '../../platform/configuration/backup-identity-setting.js';
 
+/** Copies the `AWS_*` files of the credentials directory, if there is one, into `environment`. */
 export function useCredentials(environment: NodeJS.ProcessEnv = process.env): void {
   const folder = environment[credentialsVariable] ?? '';
   if (folder === '' || !existsSync(folder)) return;

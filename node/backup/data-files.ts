@@ -1,6 +1,6 @@
 /**
- * Files with data of the store, as they go into a target and come out again: encrypted where the target has
- * somebody to encrypt to. What has to be read without a key, such as manifests, goes past this.
+ * Writes and reads backup data files, which are encrypted if the target has recipients. Metadata that must be
+ * readable without a private key, such as manifests, bypasses this module.
  */
 import { Readable } from 'node:stream';
 import { AgeError, decrypted, encryptTo } from '../../platform/age.js';
@@ -8,21 +8,26 @@ import { identityVariable } from '../../platform/configuration/backup-identity-s
 import { putChecked, TargetFailure } from './target.js';
 import type { Target } from './target.js';
 
-/** A file as it lies there. */
+/** Name, size and hash of a file as stored in the target, after any encryption. */
 export interface StoredData {
   name: string;
   bytes: number;
   sha256: string;
 }
 
-/** What `age` calls its files. */
+/** The conventional file extension of `age`. */
 const encryptedEnding = '.age';
 
 export function isEncrypted(name: string): boolean {
   return name.endsWith(encryptedEnding);
 }
 
-/** Written, read back and compared. Its name is that of the answer. @throws TargetFailure */
+/**
+ * Writes a data file and verifies it by reading it back. The returned name ends in `.age` if the file was
+ * encrypted.
+ *
+ * @throws TargetFailure
+ */
 export async function putData(target: Target, name: string, content: Uint8Array): Promise<StoredData> {
   const recipients = target.keys?.recipients ?? [];
   const isOpen = recipients.length === 0;
@@ -33,8 +38,11 @@ export async function putData(target: Target, name: string, content: Uint8Array)
 }
 
 /**
- * What was written. `passed` sees the bytes as they lie there. What was changed meanwhile breaks it with an
- * AgeError. @throws TargetFailure, where the key is missing too
+ * Returns the decrypted content of a data file. The stream fails with an `AgeError` if an encrypted file was
+ * modified.
+ *
+ * @param passed - Receives the bytes as stored, before decryption.
+ * @throws TargetFailure if the target cannot be read or the private key is missing.
  */
 export async function getData(
   target: Target,

@@ -1,6 +1,6 @@
 /**
- * Files of a backup on their way back: fetched into a folder for work, proved by length and hash, and opened.
- * What is no good is found here, before anything is made of it.
+ * Downloads backup files into a working directory, verifies their size and hash, and opens them. Corrupt
+ * files are detected here, before their data is used.
  */
 import { createHash } from 'node:crypto';
 import { createWriteStream, rmSync } from 'node:fs';
@@ -43,7 +43,7 @@ export async function checkStoredFile(target: Target, { name, sha256 }: HashedFi
 }
 
 /**
- * Returns the error to report after reading a file failed. The hash decides whether the file is damaged: a
+ * Returns the error to report after reading a file failed. The hash decides whether the file is corrupt: a
  * corrupt encryption header looks like a wrong key, and a full local disk must not look like corruption.
  */
 export async function readFailure(target: Target, file: HashedFile, error: unknown): Promise<unknown> {
@@ -63,14 +63,19 @@ export async function readFailure(target: Target, file: HashedFile, error: unkno
 export class FetchedFiles {
   private readonly open = new Map<string, Database.Database>();
 
-  /** `folder`: of the backup, in its target. `workFolder`: is removed in the end. */
+  /**
+   * @param folder - Directory of the files, relative to the target.
+   * @param workFolder - Local directory for downloads, which `close` removes.
+   */
   constructor(
     private readonly target: Target,
     private readonly folder: string,
     private readonly workFolder: string,
   ) {}
 
-  /** @throws DamagedBackup, TargetFailure */
+  /**
+   * Downloads and opens a file, or returns the already open database. @throws DamagedBackup, TargetFailure
+   */
   async database(file: BackupFile): Promise<Database.Database> {
     const known = this.open.get(file.name);
     if (known !== undefined) return known;
@@ -82,14 +87,18 @@ export class FetchedFiles {
     const version = database.pragma('user_version', { simple: true });
     if (kind !== fileKinds[file.kind] || version !== schemaVersion)
       throw new DamagedBackup(`${file.name} is not what its manifest says, or of a later release.`);
-    // Read once for each partition.
+    // A tail file is queried once per partition, so index it.
     if (file.kind === 'tail')
       for (const table of ['changes', 'replies', 'ranges'])
         database.exec(`CREATE INDEX ${table}_of_partition ON ${table} (partition)`);
     return database;
   }
 
-  /** Where it lies now, unpacked and proved. @throws DamagedBackup, TargetFailure */
+  /**
+   * Downloads, decompresses and verifies a file, and returns its local path.
+   *
+   * @throws DamagedBackup, TargetFailure
+   */
   async file(file: Pick<BackupFile, 'name' | 'bytes' | 'sha256'>): Promise<string> {
     const place = this.placeOf(file);
     await mkdir(this.workFolder, { recursive: true, mode: 0o700 });
@@ -121,7 +130,7 @@ export class FetchedFiles {
     if (length !== bytes || hash.digest('hex') !== sha256) throw corrupt(stored.name);
   }
 
-  /** It is not needed any more. */
+  /** Closes and deletes the local copy of a file. */
   release(file: Pick<BackupFile, 'name'>): void {
     this.open.get(file.name)?.close();
     this.open.delete(file.name);

@@ -1,6 +1,6 @@
 /**
- * What the archived log says of some partitions between a backup and a mark, folded into one file: of each
- * key the newest change alone. So it can be read like the end of a backup, however long the log is.
+ * Compacts the archived log between a backup and a restore point into one database that holds only the latest
+ * change of each key. The result can be read like a backup's tail file, regardless of the log's length.
  */
 import { randomBytes } from 'node:crypto';
 import { mkdir, rm, writeFile } from 'node:fs/promises';
@@ -15,15 +15,15 @@ import { inAdvance } from './in-advance.js';
 import type { Target } from './target.js';
 
 export interface LogToFold {
-  /** Of one life of the store. */
+  /** The timeline directory. */
   folder: string;
   to: LogMark;
-  /** All that lead there from the backup, the newest first. */
+  /** All restore points from the backup up to `to`, newest first. */
   marks: readonly LogMark[];
   backup: Pick<Manifest, 'partitions'>;
-  /** Null: all of them. */
+  /** Partitions to include, or null for all. */
   partitions: ReadonlySet<number> | null;
-  /** Answers to idempotency keys count for so long. */
+  /** Retention time of idempotency records, in milliseconds. */
   rememberMs: number;
 }
 
@@ -41,7 +41,7 @@ CREATE TABLE replies (partition INTEGER, seq INTEGER, epoch INTEGER, idempotency
 const ofWanted = `CROSS JOIN wanted ON wanted.partition = found.partition
   WHERE found.seq > wanted.after_seq AND found.seq <= wanted.through_seq`;
 
-/** The newest files come first, so most of what they say is not written again. */
+/** Merges one attached file. Files are merged newest first, so older changes rarely cause a write. */
 const foldFile = `
 INSERT INTO ranges SELECT found.partition, found.after_seq, found.through_seq FROM part.ranges AS found
   JOIN wanted ON wanted.partition = found.partition WHERE found.through_seq > wanted.after_seq;
@@ -59,7 +59,11 @@ INSERT INTO replies SELECT found.partition, found.seq, found.epoch, found.idempo
   found.created, found.digest, found.log_time, found.result FROM part.replies AS found ${ofWanted}
   AND found.log_time >= wanted.log_time - ?`;
 
-/** To be handed to `closeFolded`. @throws DamagedBackup, TargetFailure */
+/**
+ * Builds the compacted log in `workFolder`. The caller must release it with `closeFolded`.
+ *
+ * @throws DamagedBackup, TargetFailure
+ */
 export async function foldLog(
   target: Target,
   log: LogToFold,
@@ -92,6 +96,7 @@ export async function foldLog(
   }
 }
 
+/** Closes and deletes a database created by {@link foldLog}. */
 export async function closeFolded(folded: Database.Database): Promise<void> {
   folded.close();
   await rm(folded.name, { force: true });
@@ -105,7 +110,7 @@ function noteWanted(folded: Database.Database, { to, backup, partitions }: LogTo
   }
 }
 
-/** Each once. */
+/** Returns the files that contain the requested partitions, newest first and without duplicates. */
 function filesOf({ marks, partitions }: LogToFold): LoggedFile[] {
   const files = new Map(marks.flatMap((mark) => [...mark.files].reverse()).map((file) => [file.name, file]));
   return [...files.values()].filter(
@@ -124,7 +129,7 @@ function fold(folded: Database.Database, name: string, place: string, rememberMs
     folded.prepare(foldReplies).run(rememberMs);
     folded.exec('COMMIT');
   } finally {
-    // What failed is thrown away as a whole.
+    // After a failure the transaction is still open, and the caller discards the entire database.
     if (!folded.inTransaction) folded.exec('DETACH part');
   }
 }

@@ -1,6 +1,6 @@
 /**
- * Backups in a folder: of this machine, or of a file system that all workers have. A file gets its name when
- * it is whole and durable; nobody but the store's own user may read it.
+ * Backup target in a directory, either local or on a file system shared by all workers. A file is renamed to
+ * its final name only once it is complete and durable, and is readable only by its owner.
  */
 import { createReadStream } from 'node:fs';
 import type { Stats } from 'node:fs';
@@ -12,12 +12,12 @@ import { randomId } from '../../platform/random.js';
 import { TargetFailure } from './target.js';
 import type { StoredFile, Target } from './target.js';
 
-/** Of files that are not whole yet. */
+/** Name suffix of files that are still being written. */
 const unfinishedMark = '.unfinished-';
 const folderMode = 0o700;
 const fileMode = 0o600;
 
-/** What a person has to put right; anything else may pass. */
+/** Error codes that an administrator must fix. All others are treated as transient. */
 const lasting = new Set([
   'EACCES',
   'EPERM',
@@ -42,7 +42,7 @@ export class FolderTarget implements Target {
     this.description = this.folder;
   }
 
-  /** What comes in parts is written as it comes, and never in memory as a whole. */
+  /** Writes a file atomically. Iterable content is streamed to disk without being buffered in full. */
   async put(name: string, content: Uint8Array | AsyncIterable<Uint8Array>): Promise<void> {
     const file = this.fileOf(name);
     const folder = path.dirname(file);
@@ -64,7 +64,9 @@ export class FolderTarget implements Target {
     }
   }
 
-  /** A name outlives a loss of power once its folder is synced, and so does that folder's own. */
+  /**
+   * Syncs the file's directory and the parent of every newly created one, so the path survives a power loss.
+   */
   private async syncFolders(folder: string, firstMade: string | undefined): Promise<void> {
     const last = firstMade === undefined ? folder : path.dirname(firstMade);
     for (let at = folder; ; at = path.dirname(at)) {
@@ -113,7 +115,7 @@ export class FolderTarget implements Target {
       await rm(file, { force: true });
       for (let at = path.dirname(file); at !== this.folder; at = path.dirname(at)) await rmdir(at);
     } catch (error) {
-      // A folder with something in it stays.
+      // Removal of parent directories stops at the first one that is not empty.
       const { code = '' } = error as NodeJS.ErrnoException;
       if (!['ENOTEMPTY', 'EEXIST', 'ENOENT'].includes(code))
         throw failureOf(error, `${file} cannot be deleted`);

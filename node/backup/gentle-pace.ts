@@ -1,16 +1,18 @@
 /**
- * The pace of work that nobody waits for. Its low priority alone does not spare others: they wait for disks
- * and networks most of the time, and it would fill each gap and be in their way when they go on. Where it had
- * to wait for a processor itself, it rests for several times as long as it has worked.
+ * Throttles background work under CPU contention.
+ *
+ * Low process priority is not enough: foreground work mostly waits for disk and network, and background work
+ * would fill each gap and delay it when it resumes. So a step that had to wait for a CPU is followed by a
+ * sleep of several times its CPU time.
  */
 import { setImmediate as nextTurn, setTimeout as pause } from 'node:timers/promises';
 
-/** Time on a processor ÷ time that went by: with less, others wanted it too. */
+/** Ratio of CPU time to elapsed time below which the CPU is considered contended. */
 const undisturbed = 0.8;
 const restsPerWork = 6;
 const restMsMax = 500;
 
-/** Does a piece of work, of some milliseconds, and lets others have their turn after it. */
+/** Runs a step of a few milliseconds, then yields to the event loop, or sleeps if the CPU was contended. */
 export async function gently<Result>(work: () => Result): Promise<Result> {
   const startedAtMs = performance.now();
   const before = process.cpuUsage();
@@ -21,7 +23,7 @@ export async function gently<Result>(work: () => Result): Promise<Result> {
   return result;
 }
 
-/** All in milliseconds. `usedMs`: on a processor, of those that went by. */
+/** Returns how long to sleep after a step that took `workedMs` of elapsed time and `usedMs` of CPU time. */
 export function restAfter(workedMs: number, usedMs: number): number {
   return usedMs >= workedMs * undisturbed ? 0 : Math.min(restMsMax, usedMs * restsPerWork);
 }

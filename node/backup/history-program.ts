@@ -5,7 +5,7 @@
  *   node history-program.js --from=TARGET --key=KEY [--version=VERSION] [--store=ID] [--default-store=ID]
  *
  * Prints one line of JSON per version, newest first. With `--version`, it prints only that version, with its
- * value. Exits with 3 if the archive is ambiguous, damaged or unreachable.
+ * value. Exits with 3 if the archive is ambiguous, corrupt or unreachable.
  */
 import { tmpdir } from 'node:os';
 import { parseArgs } from 'node:util';

@@ -1,6 +1,6 @@
-/** What takes time to come is asked for before it is needed. */
+/** Prefetches items with bounded concurrency. */
 
-/** The results in the order of the items; so many more are under way meanwhile. */
+/** Yields the result of `begin` for each item in order, while up to `count` later items are in flight. */
 export async function* inAdvance<Item, Result>(
   items: readonly Item[],
   count: number,
@@ -9,7 +9,7 @@ export async function* inAdvance<Item, Result>(
   const underWay: Promise<Result>[] = [];
   for (const item of items) {
     const begun = begin(item);
-    // Whoever comes to it hears of it.
+    // Avoid an unhandled rejection. The error is thrown when the consumer reaches this item.
     begun.catch(() => undefined);
     underWay.push(begun);
     const [first] = underWay.length > count ? underWay.splice(0, 1) : [];

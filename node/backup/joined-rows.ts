@@ -1,6 +1,6 @@
 /**
- * Reads the rows of a backup's file, a slice at a time: all keys and values of a slice come in one piece,
- * which costs a fraction of what it takes to hand over each by itself.
+ * Reads the rows of a backup file in slices. SQLite returns all keys and values of a slice as one
+ * concatenated buffer, which is much cheaper than returning each separately.
  */
 import type Database from 'better-sqlite3';
 import type { KeyRange } from '../../core/protocol/key-range.js';
@@ -13,7 +13,7 @@ export interface JoinedRow {
   contentType: string;
   checksum: number;
   keyBytes: number;
-  /** The key, and right behind it the value. */
+  /** The key, immediately followed by the value. */
   content: Uint8Array;
 }
 
@@ -26,7 +26,7 @@ type Columns = [
   valueBytes: number,
 ];
 
-/** In memory at a time, but for the last row. */
+/** Size of a slice. Its last row may exceed the limit. */
 export const sliceBytes = 512 * 1024;
 
 const within = 'FROM rows WHERE id > ? AND id <= ? ORDER BY id';
@@ -37,7 +37,7 @@ export class JoinedRows {
   private readonly lengths;
   private readonly bounds;
 
-  /** A file of a partition: its rows are numbered without gaps, in the order of their keys. */
+  /** @param database - A partition file. Its row IDs are consecutive and in key order. */
   constructor(database: Database.Database) {
     const columns = 'epoch, seq, content_type, checksum, length(key), length(value)';
     this.heads = database.prepare<[number, number], Columns>(`SELECT ${columns} ${within}`).raw();
@@ -56,7 +56,7 @@ export class JoinedRows {
       .raw();
   }
 
-  /** Those behind one id, up to another. */
+  /** Yields the rows with IDs in (`afterId`, `throughId`]. */
   *slice(afterId: number, throughId: number): Generator<JoinedRow, void, undefined> {
     const bytes = this.contents.get(afterId, throughId) ?? new Uint8Array(0);
     let at = 0;
@@ -89,7 +89,7 @@ export class JoinedRows {
   }
 }
 
-/** It is what was stored. */
+/** Returns whether the row matches its checksum. */
 export function isSound(partition: number, row: JoinedRow): boolean {
   return joinedRowChecksum(partition, row, row.keyBytes, row.content) === row.checksum;
 }

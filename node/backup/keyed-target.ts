@@ -1,4 +1,4 @@
-/** A target with the keys for what is written there: `data-files.ts` encrypts and decrypts with them. */
+/** Wraps a target with the keys that `data-files.ts` uses to encrypt and decrypt its files. */
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import path from 'node:path';
 import type { Readable } from 'node:stream';
@@ -34,12 +34,16 @@ export class KeyedTarget implements Target {
   }
 }
 
-/** `recipients`: public keys as text. @throws TargetFailure */
+/**
+ * Validates the public keys in `recipients`, and loads the private keys that the environment specifies.
+ *
+ * @throws TargetFailure if a public key is invalid or a private key cannot be read.
+ */
 export function keysFor(
   recipients: readonly string[],
   environment: NodeJS.ProcessEnv = process.env,
 ): BackupKeys {
-  // Rather no backup than one that others can read.
+  // Fail instead of ignoring an invalid key, which could produce an unencrypted backup.
   const wrong = recipients.find((text) => !isRecipient(text));
   if (wrong !== undefined)
     throw new TargetFailure('refused', `${wrong} is no public key of age, such as age1…`);
@@ -49,13 +53,13 @@ export function keysFor(
   };
 }
 
-/** `source`: the private key itself, a file with it, or a folder of such files, as a Secret becomes one. */
+/** Reads private keys from `source`: a literal key, a key file, or a directory such as a mounted Secret. */
 function readIdentities(source: string): string[] {
   if (source === '') return [];
   try {
     if (/^AGE-SECRET-KEY-/i.test(source)) return identitiesIn(source);
     if (!statSync(source).isDirectory()) return identitiesIn(readFileSync(source, 'utf8'));
-    // Kubernetes keeps its own files beside them, with a dot in front.
+    // Skip the dot files that Kubernetes adds to a mounted Secret.
     const names = readdirSync(source).filter((name) => !name.startsWith('.'));
     return names.flatMap((name) => identitiesIn(readFileSync(path.join(source, name), 'utf8')));
   } catch (error) {

@@ -1,8 +1,9 @@
 /**
- * Pointers to the newest backup and the newest mark of a timeline.
+ * Pointers to the latest backup and the latest restore point of a timeline.
  *
- * A deleted manifest looks like an interrupted backup, and a deleted newest mark looks like a cluster that
- * stopped earlier. A pointer is written after the file that it names, so readers can detect the deletion.
+ * A deleted manifest looks like an interrupted backup, and a deleted latest restore point looks like a
+ * cluster that stopped earlier. A pointer is written after the file that it references, so readers can detect
+ * the deletion.
  */
 import { BadManifest, encodeMetadata, parseMetadata } from '../../core/backup/metadata.js';
 import { isSafePath, pathIn, pointerNames } from '../../core/backup/names.js';
@@ -19,11 +20,11 @@ const schema = {
 };
 
 /**
- * Records the newest backup or mark. A failure of the target is ignored: the named file is already durable,
- * and an outdated pointer only weakens the detection until the next write.
+ * Records the latest backup or restore point. A failure of the target is ignored: the referenced file is
+ * already durable, and an outdated pointer only weakens the detection until the next write.
  *
  * @param timeline - The timeline directory within the target.
- * @param name - The ID of the backup, or the file name of the mark.
+ * @param name - The ID of the backup, or the file name of the restore point.
  */
 export async function writePointer(
   target: Target,

@@ -1,7 +1,9 @@
 /**
- * Writes the committed log of one worker's partitions into a target, in a process of its own: a file when the
- * controller wants a mark, or when it is full. A target that is away is tried again and again. Meanwhile one
- * more file is filled, and then nothing more is taken in.
+ * Writes the committed entries of one worker's partitions to the log archive, in a child process. A file is
+ * uploaded when it is full or when the controller needs it for a restore point.
+ *
+ * Uploads are retried indefinitely while the target is unreachable. Meanwhile one more file is filled, after
+ * which no more entries are accepted.
  */
 import path from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
@@ -25,13 +27,13 @@ export interface LogArchiverOptions {
   place: LogPlace;
   worker: string;
   target: Target;
-  /** Part of the names of all files: differs from that of any other attempt. */
+  /** Unique attempt ID, included in all file names. */
   attempt: string;
-  /** With more, a file ends. */
+  /** Size at which a file is closed and the next one is started. Defaults to 16 MiB. */
   fileBytes?: number;
-  /** Between two tries, while the target is away. */
+  /** Delay between upload attempts. Defaults to 5 seconds. */
   restMs?: number;
-  /** Milliseconds since 1970. */
+  /** Returns the wall-clock time, in milliseconds since the Unix epoch. */
   wall: () => number;
   send: (message: FromLogArchiver) => void;
 }
@@ -43,11 +45,11 @@ export class LogArchiver {
   private readonly fileBytes: number;
   private tail: TailFile;
   private files = 0;
-  /** The name of the last mark that this process wrote. */
+  /** Name of the last restore point that this process wrote. */
   private lastMark = '';
-  /** Messages are dealt with in their order, one after the other. */
+  /** Promise chain that processes messages sequentially, in order of arrival. */
   private order: Promise<void> = Promise.resolve();
-  /** The file before the one that is being filled, on its way. */
+  /** Upload of the previous file. */
   private upload: Promise<void> = Promise.resolve();
 
   constructor(private readonly options: LogArchiverOptions) {
@@ -83,7 +85,7 @@ export class LogArchiver {
   }
 
   private async add(packed: Uint8Array): Promise<void> {
-    // Of its own: a view on a larger buffer would be read from where that begins.
+    // Copy the bytes: `packed` may be a view into a larger buffer, which would be decoded from offset 0.
     for (const { partition, entries } of unpackGroups(new Uint8Array(packed).buffer))
       this.tail.add(partition, entries);
     if (this.tail.isFull) await this.endFile();
@@ -93,7 +95,7 @@ export class LogArchiver {
   private async endFile(): Promise<void> {
     const { tail } = this;
     if (tail.isEmpty) return;
-    // There is memory for one on its way.
+    // Allow only one upload at a time, to limit memory use.
     await this.upload;
     this.tail = new TailFile(this.fileBytes);
     this.upload = this.storeFile(tail).catch((error: unknown) => this.fail(error));
@@ -108,7 +110,7 @@ export class LogArchiver {
     this.report({ type: 'stored', run: place.run, ...(await this.store(name, content)), rows, ranges });
   }
 
-  /** Its name is the one in the folder of the log. */
+  /** Uploads a file, retrying until it succeeds. The returned name is relative to the log directory. */
   private async store(name: string, content: Uint8Array): Promise<StoredData> {
     const { target, place, restMs = usualRestMs } = this.options;
     for (;;) {
@@ -140,7 +142,7 @@ export class LogArchiver {
     this.report(log.isIntact ? { type: 'marked', run, number, reason } : { type: 'broken', run, number });
   }
 
-  /** Reports an unusable base backup, and returns false if the previous mark is missing. */
+  /** Reports an unusable base backup, and returns false if the previous restore point is missing. */
   private async checkDependencies({ number, continues, base }: LogOrderOf<'checkedMark'>): Promise<boolean> {
     const { target, place } = this.options;
     const problem = base === '' ? null : await baseProblem(target, place.folder, base);
@@ -168,7 +170,9 @@ export class LogArchiver {
     this.report({ type: 'looked', run: place.run, reason, number, newest: found.newest });
   }
 
-  /** Null if it cannot be read: the log begins anew then. */
+  /**
+   * Reads the latest restore point. Returns null if it is corrupt or unsupported, which starts a new range.
+   */
   private async newest(named: NamedMark): Promise<NewestMark | null> {
     try {
       const { partitions, ...mark } = await readMark(this.options.target, named);
@@ -180,7 +184,7 @@ export class LogArchiver {
   }
 }
 
-/** '' if there is none. */
+/** Runs `act`, and returns the message of its `TargetFailure`, or '' on success. */
 async function failureOf(act: () => Promise<unknown>): Promise<string> {
   try {
     await act();

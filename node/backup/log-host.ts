@@ -1,7 +1,8 @@
 /**
- * The archives of the log that controllers have ordered of this worker. Each has a child process. When the
- * stream of its controller ends, it goes on for a while, so that the next controller finds all that was taken
- * in: the logs may have forgotten it by then.
+ * Hosts the log archiving sessions that controllers have started on this worker, each with a child process.
+ *
+ * A session keeps running for a while after its controller disconnects, so that the next controller can
+ * collect its files. The entries may have been compacted out of the logs by then.
  */
 import type { LogOrder, LogOrderOf, LogReport } from '../../core/backup/log-message.js';
 import type { Logger } from '../../platform/logger.js';
@@ -16,9 +17,9 @@ export interface LogHostOptions {
   replicas: () => ReplicasToFollow;
   report: (controller: string, report: LogReport) => void;
   logger: Logger;
-  /** A process of its own if it is not said. */
+  /** Starts the archiver. Defaults to spawning a child process. */
   startChild?: StartChild;
-  /** By the timers of the program if it is not said. Answers what ends it. */
+  /** Calls `run` periodically, and returns a function that stops it. Defaults to `setInterval`. */
   repeat?: (everyMs: number, run: () => void) => () => void;
 }
 
@@ -28,17 +29,17 @@ type StartChild = (
 ) => Child<ToLogArchiver>;
 
 interface Hosted {
-  /** Null: its stream has ended. */
+  /** The session's controller, or null if it has disconnected. */
   controller: string | null;
   run: LogRun;
   place: LogPlace;
-  /** After so many turns without a controller it ends. */
+  /** Remaining polls before a session without a controller ends. */
   turnsLeft: number;
 }
 
 const feedMs = 1_000;
 const turnsAlone = 600;
-/** A controller that is being replaced, and the next one. */
+/** Maximum number of sessions: one for a controller that is being replaced, and one for its successor. */
 const runsMax = 2;
 // Restore points wait for this process, so it must not starve on a busy host.
 const startArchiver: StartChild = (told, ended) =>
@@ -60,15 +61,15 @@ export class LogHost {
     if (order.type === 'end') return this.end(hosted);
     if (order.type === 'gather') return this.gather(controller, order, hosted);
     if (hosted !== undefined) {
-      // The stream was lost, and is there again.
+      // The controller has reconnected.
       if (isLeft(hosted)) hosted.run.tellStored();
       hosted.controller = controller;
       return hosted.run.order(order);
     }
-    // Its child has ended, of which the controller was told.
+    // The session's child has exited, which was already reported to the controller.
     if (order.type === 'seal') return;
     if (order.type === 'follow') for (const left of this.runs.filter(isLeft)) this.end(left);
-    // Those that came first are for controllers that were replaced.
+    // The oldest session belongs to a controller that has been replaced.
     if (this.runs.length >= runsMax) this.end(this.runs[0], 'another controller archives the log');
     this.begin(controller, order).order(order);
   }
@@ -80,7 +81,7 @@ export class LogHost {
     const left = this.runs.find((hosted) => isLeft(hosted) && isSame(hosted));
     const report = (told: LogReport) => this.options.report(controller, told);
     if (left === undefined) return report({ type: 'gathered', run });
-    // It has only looked for the newest mark.
+    // The new controller's own session has only looked up the latest restore point, so it can be discarded.
     if (own !== left) this.end(own);
     Object.assign(left, { controller, place: { run, target, folder, branch } });
     left.run.gather(run, report);
@@ -92,7 +93,7 @@ export class LogHost {
     const child = start(
       (message) => {
         link.hosted?.run.told(message);
-        // What is ordered after this needs another child.
+        // Later commands need a new child process.
         if (message.type === 'failed') this.end(link.hosted);
       },
       (reason) => {
@@ -119,7 +120,7 @@ export class LogHost {
     }
   }
 
-  /** `reason`: of which its controller has to hear; '' if it has ended it. */
+  /** Ends a session. `reason` is the failure to report to its controller, or '' to report nothing. */
   private end(hosted: Hosted | undefined, reason = ''): void {
     if (hosted === undefined) return;
     if (reason !== '') hosted.run.childEnded(reason);
@@ -133,14 +134,14 @@ export class LogHost {
   controllerGone(controller: string): void {
     const others = this.runs.filter((one) => one.controller !== controller && one.run.isFollowing);
     for (const hosted of this.runs.filter((one) => one.controller === controller)) {
-      // Where another one has taken over already, nobody will ask for it.
+      // If another controller has already taken over, it will never collect this session's files.
       if (hosted.run.isFollowing && others.length === 0) hosted.controller = null;
       else this.end(hosted);
     }
   }
 }
 
-/** By a controller whose stream has ended. */
+/** Returns whether the session's controller has disconnected. */
 function isLeft({ controller }: Hosted): boolean {
   return controller === null;
 }

@@ -1,4 +1,4 @@
-/** Reads the marks in the log archive of one timeline. */
+/** Reads the restore points in the log archive of one timeline. */
 import { isOfTimeline, isWithinBackup, parseLogMark, reachesMark } from '../../core/backup/log-mark.js';
 import type { LogMark } from '../../core/backup/log-mark.js';
 import { BadManifest } from '../../core/backup/manifest.js';
@@ -19,19 +19,19 @@ const readAtOnce = 16;
 /** Limits the reads for an archive with very many gaps. Older ranges are ignored. */
 const stretchesMax = 1_000;
 
-/** Returns the number and time in a mark's file name, or null for any other file. */
+/** Returns the number and time in a restore point's file name, or null for any other file. */
 export function namedMark(name: string): NamedMark | null {
   const parsed = parseLogMarkName(name);
   const wallMs = Date.parse(parsed?.isoTime ?? '');
   return parsed === null || Number.isNaN(wallMs) ? null : { name, number: parsed.number, wallMs };
 }
 
-/** Sorts marks in place, oldest first. */
+/** Sorts restore points in place, oldest first. */
 export function inMarkOrder(marks: NamedMark[]): NamedMark[] {
   return marks.sort((a, b) => a.number - b.number || a.wallMs - b.wallMs);
 }
 
-/** Lists the marks of a timeline directory, oldest first. @throws TargetFailure */
+/** Lists the restore points of a timeline directory, oldest first. @throws TargetFailure */
 export async function findMarks(target: Target, folder: string): Promise<NamedMark[]> {
   const found: NamedMark[] = [];
   for await (const { name } of target.list(`${logFolder(folder)}/marks/`)) {
@@ -41,7 +41,7 @@ export async function findMarks(target: Target, folder: string): Promise<NamedMa
   return inMarkOrder(found);
 }
 
-/** Reads a mark and checks that it matches its file name. @throws BadManifest, TargetFailure */
+/** Reads a restore point and checks that it matches its file name. @throws BadManifest, TargetFailure */
 export async function readMark(target: Target, { name }: Pick<NamedMark, 'name'>): Promise<LogMark> {
   const mark = parseLogMark((await readWhole(target, name)).toString());
   const named = namedMark(name);
@@ -50,7 +50,7 @@ export async function readMark(target: Target, { name }: Pick<NamedMark, 'name'>
 }
 
 /**
- * Like {@link readMark}, but reports a missing or corrupt mark as damage.
+ * Like {@link readMark}, but throws `DamagedBackup` if the restore point is missing or corrupt.
  *
  * @throws DamagedBackup, TargetFailure
  */
@@ -65,14 +65,16 @@ export async function requireMark(target: Target, { name }: Pick<NamedMark, 'nam
   }
 }
 
-/** Lists the marks of a timeline directory and returns {@link stretchesIn} of them. @throws TargetFailure */
+/**
+ * Returns the contiguous log ranges of a timeline directory. See {@link stretchesIn}. @throws TargetFailure
+ */
 export async function findStretches(target: Target, folder: string): Promise<LogStretch[]> {
   return stretchesIn(target, folder, await findMarks(target, folder));
 }
 
 /**
- * Returns the contiguous log ranges, newest first. Each ends at its last readable mark, so callers that
- * select a recovery point must compare it with `marks`, as `choosePoint` does.
+ * Returns the contiguous log ranges, newest first. Each ends at its last readable restore point, so callers
+ * that select a recovery point must compare it with `marks`, as `choosePoint` does.
  *
  * @throws TargetFailure
  */
@@ -99,10 +101,10 @@ export async function stretchesIn(
 }
 
 /**
- * Reads consecutive marks, newest first.
+ * Reads consecutive restore points, newest first.
  *
  * @param marks - Oldest first. A number occurs twice if its write was retried.
- * @throws DamagedBackup if a mark is corrupt or a number is missing; TargetFailure
+ * @throws DamagedBackup if a restore point is corrupt or a number is missing; TargetFailure
  */
 export async function* marksBackwards(
   marks: readonly NamedMark[],
@@ -123,9 +125,9 @@ function missingBefore({ name }: NamedMark): DamagedBackup {
 }
 
 /**
- * Returns the marks whose files lead from a backup to the mark `to`, newest first.
+ * Returns the restore points whose files roll a backup forward to `to`, newest first.
  *
- * @param named - All marks of the timeline, oldest first.
+ * @param named - All restore points of the timeline, oldest first.
  * @throws DamagedBackup if one of them is missing, corrupt or from another timeline; TargetFailure
  */
 export async function marksAfter(
@@ -148,7 +150,7 @@ export async function marksAfter(
     if (!isOfTimeline(mark.content, backup))
       throw new DamagedBackup(`The mark ${mark.name} belongs to another cluster or timeline.`);
     marks.push(mark);
-    // This mark is still needed: its files may extend beyond its positions.
+    // This restore point is still needed: its files may extend beyond its positions.
     if (isWithinBackup(mark.content, backup)) return marks;
   }
   const oldest = marks.at(-1);

@@ -1,23 +1,23 @@
-/** What a worker and the child that archives its log say to each other. */
+/** IPC messages between a worker and the child process that archives its log. */
 import type { LogOrderOf, LogReport } from '../../core/backup/log-message.js';
 
-/** Which archive, and where it goes. */
+/** Identifies an archiving session and its location. */
 export type LogPlace = Pick<LogOrderOf<'look'>, 'run' | 'target' | 'folder' | 'branch'>;
 
 export type ToLogArchiver =
   | { type: 'begin'; place: LogPlace; worker: string }
-  /** As `packGroups` packs them: all of them committed. */
+  /** Committed entries, encoded by `packGroups`. */
   | { type: 'entries'; packed: Uint8Array }
-  /** What it was sent becomes a file now. */
+  /** The child must close the current file and upload it. */
   | { type: 'seal' }
   | { type: 'mark'; order: LogOrderOf<'mark' | 'checkedMark'> }
   | { type: 'look' }
-  /** Tell when all that it was sent is stored. */
+  /** The child must store all entries that it has received, then report `gathered`. */
   | { type: 'gather' };
 
 export type FromLogArchiver =
-  /** So many bytes of entries have been dealt with. */
+  /** Acknowledges that `bytes` of entries have been processed. */
   | { type: 'taken'; bytes: number }
   | { type: 'report'; report: LogReport }
-  /** It can do nothing more. */
+  /** The child has failed permanently. */
   | { type: 'failed'; reason: string };

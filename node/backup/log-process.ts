@@ -1,6 +1,6 @@
 /**
- * The process that archives the log: a child of the worker for as long as that follows partitions. It alone
- * loads what a target needs, and reads its credentials.
+ * Entry point of the process that archives the log. It runs as a child of the worker for the duration of an
+ * archiving session. The target's client library and credentials are loaded here instead of in the worker.
  */
 import { randomId } from '../../platform/random.js';
 import { beginChild, orderedTarget } from './begin-child.js';

@@ -1,7 +1,7 @@
 /**
- * The archive of the log on one worker, as the worker's own thread sees it: it sends the child what is
- * committed in the partitions that it follows, and passes reports on. Where the log has gone on without it,
- * it goes on too, and tells of the gap.
+ * The part of a log archiving session that runs on the worker's main thread. It sends the committed entries
+ * of the followed partitions to the child process and forwards the child's reports to the controller. If a
+ * log is compacted before its entries were sent, it reports the gap and continues after it.
  */
 import { reasonText } from '../../core/backup/backup-message.js';
 import type { LogOrder, LogOrderOf, LogReport, LogReportOf } from '../../core/backup/log-message.js';
@@ -12,17 +12,17 @@ import type { Child } from './start-child.js';
 
 type Place = LogOrderOf<'seal'>['items'][number];
 
-/** More than come between two marks. */
+/** Number of `stored` reports to retain. It exceeds the number of files between two restore points. */
 const storedMax = 128;
 
 export class LogRun {
   private readonly committed: CommittedFeed;
-  /** So far a file has to go before it is ended. */
+  /** Positions that the current file must reach before it is closed, or null if no `seal` is pending. */
   private sealing: readonly Place[] | null = null;
-  /** What the child owes an answer to, besides its files. */
+  /** Number of the restore point that the child is writing, or null if there is none. */
   private markNumber: number | null = null;
   private isLooking = false;
-  /** Of its files, for the next controller. */
+  /** Reports of recently stored files, retained for the next controller. */
   private readonly stored: LogReportOf<'stored'>[] = [];
   private isOver = false;
 
@@ -60,7 +60,7 @@ export class LogRun {
     return this.committed.partitions.length > 0;
   }
 
-  /** Another controller goes on with what there is. */
+  /** Hands the session over to a new controller: stops following, and reports all stored files to it. */
   gather(run: string, report: (report: LogReport) => void): void {
     this.run = run;
     this.report = report;
@@ -71,7 +71,7 @@ export class LogRun {
     this.child.send({ type: 'gather' });
   }
 
-  /** Once more: some of it may not have been heard. */
+  /** Resends the reports of stored files, which the controller may not have received. */
   tellStored(): void {
     for (const stored of this.stored) this.report({ ...stored, run: this.run });
   }
@@ -115,7 +115,7 @@ export class LogRun {
         return;
       case 'report':
         if (message.report.type === 'marked' || message.report.type === 'broken') {
-          // The mark was requested by another controller.
+          // The restore point was requested by another controller.
           if (message.report.number !== this.markNumber) return;
           this.markNumber = null;
         }
@@ -134,7 +134,7 @@ export class LogRun {
     if (this.stored.length > storedMax) this.stored.shift();
   }
 
-  /** To be called now and then: sends what has been committed since. */
+  /** Sends newly committed entries to the child. Call it periodically. */
   feed(): void {
     if (this.isOver) return;
     const held = new Set(this.replicas.inspect().map(({ partition }) => partition));
@@ -145,13 +145,13 @@ export class LogRun {
   }
 
   private missed(partition: number, firstSeq: number | null): boolean {
-    // It was cut meanwhile: the next turn asks again.
+    // The log was compacted during the read. The next poll retries.
     if (firstSeq === null) return false;
     this.report({ type: 'following', run: this.run, items: [{ partition, seq: firstSeq - 1 }] });
     return true;
   }
 
-  /** Once the child has been sent all that the file is to have. */
+  /** Forwards a pending `seal` command once the child has been sent all entries up to its positions. */
   private seal(): void {
     const isBehind = ({ partition, seq }: Place) => (this.committed.readSeq(partition) ?? seq) < seq;
     if (this.sealing === null || this.sealing.some(isBehind)) return;
@@ -160,7 +160,7 @@ export class LogRun {
     this.child.send({ type: 'seal' });
   }
 
-  /** It can do nothing more: what it had not stored is lost. */
+  /** Ends the session after the child has failed, and reports all outstanding work as failed. */
   childEnded(reason: string): void {
     if (this.isOver) return;
     const text = reasonText(`the process that archives the log has ended: ${reason}`);

@@ -7,9 +7,9 @@ import { readWhole, TargetFailure } from './target.js';
 import type { Target } from './target.js';
 
 /**
- * Returns whether the mark with this number exists.
+ * Returns whether the restore point with this number exists.
  *
- * @param lastWritten - The name of the caller's last mark. If it is the wanted one, no listing is needed.
+ * @param lastWritten - Name of the caller's last restore point. If it has this number, no listing is needed.
  * @throws TargetFailure
  */
 export async function hasMark(

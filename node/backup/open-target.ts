@@ -1,11 +1,11 @@
-/** The target that a text or a message names. The S3 client is large, and loaded only where it is used. */
+/** Creates a backup target from its specification. The large S3 client is loaded only when needed. */
 import type { TargetSpec } from '../../core/backup/target-spec.js';
 import { ClaimTarget, inheritedClusterKeys } from './claim-target.js';
 import { FolderTarget } from './folder-target.js';
 import { KeyedTarget, keysFor } from './keyed-target.js';
 import type { Target } from './target.js';
 
-/** @throws TargetFailure if its keys are none */
+/** Opens the target, together with its encryption keys. @throws TargetFailure if a key is invalid. */
 export async function openTarget(spec: TargetSpec): Promise<Target> {
   const keys = keysFor(spec.recipients ?? []);
   return new KeyedTarget(await openPlace(spec), keys);

@@ -1,4 +1,4 @@
-/** What this worker writes into backup targets: its part of backups, and of the archived log. */
+/** Sets up this worker's part in full backups and in log archiving. */
 import type { WorkerReport } from '../../core/protocol/control-message.js';
 import type { Logger } from '../../platform/logger.js';
 import type { Archives } from '../ports.js';
@@ -7,7 +7,7 @@ import type { ArchivedReplicas } from './archive-run.js';
 import { LogHost } from './log-host.js';
 
 export interface OwnArchivesOptions {
-  /** Of the worker. */
+  /** Worker ID. */
   id: string;
   logger: Logger;
   tablePath: string;
@@ -15,7 +15,7 @@ export interface OwnArchivesOptions {
   worker: () => ArchivedReplicas;
 }
 
-/** The processes that do it end with this one, whatever ends it. */
+/** Creates the handlers for backup and log archive commands. Their child processes exit with the worker. */
 export function archivesOf({ id, logger, tablePath, controllers, worker }: OwnArchivesOptions): Archives {
   const backups = new ArchiveHost({
     ...{ worker: id, tablePath, replicas: worker, logger },

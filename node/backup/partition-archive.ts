@@ -1,11 +1,12 @@
 /**
- * Reads one partition out of the table of a running worker, file by file. Each file is one read transaction:
- * a longer one would keep the table's write-ahead log from beginning anew. So two files of a partition can
- * have different positions; what was committed from the first of them on lies in the tail and says what
- * counts.
+ * Copies one partition from the table of a running worker into backup files.
  *
- * Rows come in the order of their keys, so a file has all keys from one to another, whatever is deleted or
- * copied anew between two transactions.
+ * Each file uses its own read transaction, because a longer one would prevent the table's WAL from being
+ * reset. Files of one partition can therefore reflect different positions. The tail contains every entry
+ * committed since the first of them, and resolves the differences.
+ *
+ * Rows are read in key order, so each file covers a contiguous key range, even if rows are deleted or
+ * replaced by a snapshot transfer between two transactions.
  */
 import Database from 'better-sqlite3';
 import { StorageFailure, storageFailure } from '../storage/storage-error.js';
@@ -16,40 +17,40 @@ import type { SealedFile } from './backup-tables.js';
 import { gently } from './gentle-pace.js';
 import { isSound, JoinedRows, sliceBytes } from './joined-rows.js';
 
-/** A row of this replica does not match its checksum: another replica has to be read. */
+/** A row of this replica does not match its checksum, so the partition must be read from another replica. */
 export class DamagedPartition extends Error {
   override readonly name = 'DamagedPartition';
 }
 
 export interface ArchivedPartition {
   partition: number;
-  /** In which this replica is synced. */
+  /** Epoch in which this replica is synced. */
   epoch: number;
-  /** The table showed everything up to here, and a later look shows no less. */
+  /** Applied position when the backup of the partition started. Later reads must reflect at least this. */
   afterSeq: number;
 }
 
 const cacheKibibytes = 8_192;
 
-// Names without a schema are those of the new file.
+// Table names without a schema refer to the new file's temporary tables.
 const columns = 'key, epoch, seq, content_type, checksum, value';
 const lengthsSql = `SELECT length(key) + length(value) FROM main.rows
   WHERE slot = ? AND key > ? ORDER BY key`;
 const copySql = `INSERT INTO rows (${columns}) SELECT ${columns} FROM main.rows
   WHERE slot = ? AND key > ? ORDER BY key LIMIT ?`;
 const lastKeySql = 'SELECT key FROM rows WHERE id = ?';
-/** One at a time: they have the answers of transactions in them. */
+/** Selects one block of idempotency records at a time, because they include transaction results. */
 const nextBlockSql = `SELECT last_seq, replies, checksum FROM main.reply_blocks
   WHERE slot = ? AND last_seq > ? ORDER BY last_seq LIMIT 1`;
 
 export class TableArchive {
-  /** `fileBytes`: with more, a file ends. */
+  /** @param fileBytes - Size at which a file is closed and the next one is started. */
   constructor(
     private readonly path: string,
     private readonly fileBytes: number,
   ) {}
 
-  /** @throws DamagedPartition, StorageFailure */
+  /** Yields the files of a partition in key order. @throws DamagedPartition, StorageFailure */
   async *files(archived: ArchivedPartition): AsyncGenerator<SealedFile> {
     let after: Uint8Array | null = new Uint8Array(0);
     for (let part = 1; after !== null; part += 1) {
@@ -69,7 +70,7 @@ export class TableArchive {
     }
   }
 
-  /** `lastKey`: null if there are no more. */
+  /** Fills one file with the rows that follow `after`. `lastKey` is null if no rows remain. */
   private async readPart(
     { partition, epoch, afterSeq }: ArchivedPartition,
     part: number,
@@ -83,7 +84,7 @@ export class TableArchive {
           'SELECT slot, applied_seq, applied_log_time FROM main.replicas WHERE partition = ?',
         )
         .raw();
-      // Where nothing was ever written there is no table either.
+      // A partition that was never written to has no row in `replicas`.
       const [slot, seq, logTime] = replica.get(partition) ?? [0, 0, 0];
       if (seq < afterSeq) throw new StorageFailure(`partition ${partition} was taken away`);
       database.prepare('INSERT INTO about VALUES (?, ?, ?, ?, ?)').run(partition, part, epoch, seq, logTime);
@@ -104,8 +105,9 @@ export class TableArchive {
 }
 
 /**
- * Copies the rows behind a key, and answers the last one's key; null if there are no more. SQLite does it by
- * itself, which takes a fraction of what it takes to hand each over. Then the copy is proved.
+ * Returns a function that copies one slice of rows following a key, verifies their checksums, and returns the
+ * last key, or null if no rows remain. The copy runs inside SQLite, which is much faster than passing each
+ * row through JavaScript.
  */
 function sliceCopier(
   partition: number,
@@ -153,7 +155,7 @@ function parsedBlock(partition: number, lastSeq: number, text: string, sum: numb
   }
 }
 
-/** Into the table `replies` of a partition's file. */
+/** Returns a function that inserts an idempotency record into the `replies` table of a partition file. */
 function replyInsert(database: Database.Database): (reply: Reply) => void {
   const statement = database.prepare('INSERT OR IGNORE INTO replies VALUES (?, ?, ?, ?, ?, ?, ?, ?)');
   return ({ seq, epoch, idempotencyKey, kind, created, digest, logTime, result }) => {

@@ -1,6 +1,6 @@
 /**
- * The last step of a backup: its manifest is written when every file that it names lies there in its full
- * length. What a target says that it holds was read back when it was written.
+ * The last step of a backup: writes the manifest once all files that it lists are in the target with the
+ * right size. Their content was already verified when they were uploaded.
  */
 import { manifestName } from '../../core/backup/names.js';
 import { parseManifest } from '../../core/backup/manifest.js';
@@ -9,7 +9,7 @@ import { writePointer } from './latest-pointer.js';
 import { putChecked } from './target.js';
 import type { Target } from './target.js';
 
-/** Answers why there is no manifest, as a sentence; '' if there is. */
+/** Publishes the manifest. Returns an error message, or '' on success. */
 export async function publishManifest(target: Target, folder: string, content: Uint8Array): Promise<string> {
   try {
     const { files, id, outcome } = parseManifest(Buffer.from(content).toString());

@@ -1,7 +1,7 @@
 /**
- * One partition as it was at the mark: its rows, read at one position or several, and over them what was
- * committed from there on. For each key the greatest position counts, whatever it is: a row, a value that was
- * written later, or a deletion.
+ * Reconstructs one partition as of a consistent cut, by applying the committed entries in the tail to rows
+ * that were read at one or more earlier positions. For each key the highest position wins, whether it is a
+ * row, a later put or a deletion.
  */
 import Database from 'better-sqlite3';
 import type { MarkedPosition } from '../../core/backup/mark.js';
@@ -31,7 +31,7 @@ type ReplyColumns = [
   result: Uint8Array | null,
 ];
 
-/** Hidden ones begin with a zero byte. */
+/** The range of all keys, including internal keys, which start with a zero byte. */
 const allNames: KeyRange = { start: Uint8Array.of(0), end: null };
 const replyColumns = 'seq, epoch, idempotency_key, kind, created, digest, log_time, result';
 
@@ -39,16 +39,18 @@ export class RestoredPartition {
   readonly partition: number;
   readonly epoch: number;
   readonly seq: number;
-  /** Of the newest entry, by the clock of the partition's log. */
+  /** Log time of the latest entry. */
   readonly logTime: number;
-  /** What changed after the rows were read: the newest of each key. */
+  /** The latest change of each key that was written after `baseSeq`. */
   private readonly newest: Database.Database;
-  /** Where its first file was read: from here on the tail has all. */
+  /** Position at which the first file was read. The tail contains every entry after it. */
   private readonly baseSeq: number;
 
   /**
-   * `parts`: in their order. `tails`: of all workers that archived it. `closed` lets go of the parts.
-   * @throws DamagedBackup if something between the rows and the mark is missing
+   * @param parts - The partition's row files, in order.
+   * @param tails - The tail files of all workers that archived the partition.
+   * @param closed - Called by `close` to release the row files.
+   * @throws DamagedBackup if entries between the rows and the cut are missing.
    */
   constructor(
     { partition, epoch, seq }: MarkedPosition,
@@ -65,7 +67,7 @@ export class RestoredPartition {
       throw new DamagedBackup(`The rows of partition ${partition} are missing, or newer than the backup.`);
     this.baseSeq = first.seq;
     this.proveWhole();
-    // Without a name: it leaves memory when it grows, and is gone when it is closed.
+    // An unnamed SQLite database spills to disk when it grows, and is deleted when it is closed.
     this.newest = new Database('');
     this.newest.pragma('journal_mode = OFF');
     this.newest.pragma('synchronous = OFF');
@@ -84,7 +86,7 @@ export class RestoredPartition {
     return { seq: found[1], logTime: found[2] };
   }
 
-  /** All that was committed between the first rows and the mark is there. */
+  /** Verifies that the tails contain every entry between `baseSeq` and the cut. */
   private proveWhole(): void {
     const sql = 'SELECT after_seq, through_seq FROM ranges WHERE partition = ?';
     const ranges = this.tails.flatMap((tail) =>
@@ -99,7 +101,7 @@ export class RestoredPartition {
     }
   }
 
-  /** Answers the highest log time met. */
+  /** Fills `newest` from the tails, and returns the highest log time found. */
   private gatherNewest(): number {
     this.newest.exec(
       'CREATE TABLE newest (key BLOB PRIMARY KEY, epoch INTEGER, seq INTEGER, content_type TEXT, value BLOB, kind TEXT)',
@@ -132,7 +134,9 @@ export class RestoredPartition {
     return logTime;
   }
 
-  /** Each key once, hidden ones too; or those of a range. @throws DamagedBackup */
+  /**
+   * Yields each key in the range once: by default all keys, including internal ones. @throws DamagedBackup
+   */
   *rows({ start, end }: KeyRange = allNames): Iterable<StoredRow> {
     const { partition } = this;
     const range = [start, end ?? placeBehindAll] as const;
@@ -160,7 +164,7 @@ export class RestoredPartition {
     }
   }
 
-  /** Those that are too old by now are among them: the table forgets them. */
+  /** Yields the idempotency records, including expired ones, which the table evicts later. */
   *replies(): Iterable<StoredReply> {
     const [first] = this.parts;
     const before = first?.prepare<[], ReplyColumns>(`SELECT ${replyColumns} FROM replies ORDER BY seq`).raw();
@@ -178,7 +182,7 @@ export class RestoredPartition {
         .all(this.partition, this.baseSeq, this.seq),
     );
     for (const columns of later.sort((a, b) => a[0] - b[0])) {
-      // Two workers may have told of the same.
+      // Files from two workers can contain the same record.
       if (columns[0] <= lastSeq) continue;
       lastSeq = columns[0];
       yield this.replyOf(columns);

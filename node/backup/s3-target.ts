@@ -1,6 +1,6 @@
 /**
- * Backups in a bucket, by the calls that every server which speaks S3 has: put, get, list, delete one by one.
- * Credentials come from the surroundings, as with any program that uses the AWS SDK.
+ * Backup target in an S3 bucket. It uses only operations that every S3-compatible server supports: put, get,
+ * list and single-object delete. Credentials come from the AWS SDK's default provider chain.
  */
 import { Readable } from 'node:stream';
 import {
@@ -18,12 +18,12 @@ import { TargetFailure } from './target.js';
 import type { FailureKind, StoredFile, Target } from './target.js';
 
 const connectMs = 5_000;
-/** Without a byte. */
+/** Socket idle timeout. */
 const silenceMs = 30_000;
 const attemptsMax = 5;
 const usualRegion = 'us-east-1';
 
-/** What waiting does not put right. */
+/** Errors that a retry cannot fix. */
 const lasting = new Set([
   ...['AccessDenied', 'InvalidAccessKeyId', 'SignatureDoesNotMatch', 'NoSuchBucket', 'InvalidBucketName'],
   ...['CredentialsProviderError', 'RequestTimeTooSkewed', 'AccountProblem', 'PermanentRedirect'],
@@ -36,7 +36,7 @@ export class S3Target implements Target {
   private readonly prefix: string;
 
   constructor(private readonly place: S3Place) {
-    // Its makers' plans for Node.js: nobody who restores a store can do anything about them.
+    // Suppress the SDK's Node.js deprecation warning, which a user who restores a cluster cannot act on.
     process.env.AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED ??= 'true';
     const { bucket, prefix } = place;
     this.description = describeTarget({ s3: place });
@@ -50,11 +50,11 @@ export class S3Target implements Target {
     useCredentials();
     return new S3Client({
       region: region === '' ? (process.env.AWS_REGION ?? usualRegion) : region,
-      // Other servers than AWS rarely have a name for each bucket.
+      // Servers other than AWS rarely support virtual-hosted-style addressing.
       ...(endpoint === '' ? {} : { endpoint, forcePathStyle: true }),
       maxAttempts: attemptsMax,
       requestHandler,
-      // Some servers refuse the fields that the client adds by itself. What was written is read back anyway.
+      // Some servers reject the SDK's default checksum headers. Uploads are verified by reading them back.
       requestChecksumCalculation: 'WHEN_REQUIRED',
       responseChecksumValidation: 'WHEN_REQUIRED',
     });
@@ -107,15 +107,15 @@ export class S3Target implements Target {
       return await call();
     } catch (error) {
       const failure = failureOf(error, `${this.description}: ${what}`);
-      // Somebody may give others meanwhile, and this process may run for months. The connections stay: what
-      // is under way on them goes on, and the next requests need them.
+      // Reload the credentials, which may be rotated while this process runs for months. Reuse the request
+      // handler, so that in-flight and later requests keep its connections.
       if (failure.kind === 'refused') this.client = this.newClient(this.client.config.requestHandler);
       throw failure;
     }
   }
 }
 
-/** What is cut off while it is read is a failure of the target too. */
+/** Yields the response body, and converts an interrupted read into a `TargetFailure`. */
 async function* readParts(body: Readable, what: string): AsyncIterable<Buffer> {
   try {
     for await (const part of body) yield part as Buffer;

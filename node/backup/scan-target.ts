@@ -1,4 +1,4 @@
-/** Finds the backups and marks in a target. Unrelated files and directories are ignored. */
+/** Finds the backups and restore points in a target. Unrelated files and directories are ignored. */
 import { basename, dirname } from 'node:path/posix';
 import type { StoredBackup } from '../../core/backup/choose-backup.js';
 import { BadManifest, parseManifest } from '../../core/backup/manifest.js';
@@ -63,7 +63,7 @@ function addFile(listing: Listing, name: string): void {
   listing.set(dirname(name), (listing.get(dirname(name)) ?? new Set<string>()).add(basename(name)));
 }
 
-/** Adds the files that pointers name to the listing, and returns their directories. */
+/** Adds the files that pointers reference to the listing, and returns their directories. */
 async function followPointers(target: Target, listing: Listing, warnings: string[]): Promise<Set<string>> {
   const folders = new Set<string>();
   for (const [timeline, files] of [...listing]) {

@@ -1,4 +1,4 @@
-/** Starts a program beside the worker that reads and writes a target: it alone loads what that needs. */
+/** Spawns the worker's child processes that access a backup target, so the worker need not load that code. */
 import { fork } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { reasonText } from '../../core/backup/backup-message.js';
@@ -11,7 +11,13 @@ export interface Child<ToChild> {
 
 const childOptions = ['--max-semi-space-size=4', '--max-old-space-size=128'];
 
-/** `program`: a file beside this one. `ended` is told why, unless it was ended from here. */
+/**
+ * Forks a child process with an IPC channel.
+ *
+ * @param program - Path of the entry point, relative to this module.
+ * @param told - Receives the child's messages.
+ * @param ended - Receives the reason when the child fails or exits, unless `end` terminated it.
+ */
 export function startChild(
   program: string,
   told: (message: unknown) => void,
@@ -34,7 +40,7 @@ export function startChild(
   child.on('exit', (code, signal) => end(signal ?? `code ${code ?? 0}`));
   return {
     send(message) {
-      // One that has just ended is told nothing.
+      // Drop the message if the child has just exited.
       if (child.connected) child.send(message, () => undefined);
     },
     end() {

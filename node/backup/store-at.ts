@@ -1,6 +1,6 @@
 /**
- * The store as it was at one instant: a backup, and what the archived log says from there on. Whoever
- * restores something begins here.
+ * Reads a cluster's data as of a recovery point: a backup plus the archived log after it. Every kind of
+ * restore reads through this module.
  */
 import type Database from 'better-sqlite3';
 import type { WantedInstant } from '../../core/backup/choose-backup.js';
@@ -17,9 +17,9 @@ import type { Target } from './target.js';
 export type { WantedInstant };
 
 export interface StoreAtOptions {
-  /** Those that will be read; all if it is left out. */
+  /** Partitions that will be read. Defaults to all. */
   partitions?: readonly number[];
-  /** Answers to idempotency keys count for so long. */
+  /** Retention time of idempotency records, in milliseconds. Defaults to one hour. */
   rememberMs?: number;
 }
 
@@ -30,12 +30,14 @@ export class StoreAt {
 
   private constructor(
     private readonly reader: BackupReader,
-    /** Up to which the log is read; null where the backup shows the instant itself. */
+    /** Restore point up to which the log is replayed, or null if the backup alone is sufficient. */
     private readonly mark: LogMark | null,
     private readonly fold: (to: LogMark) => Promise<Database.Database>,
   ) {}
 
-  /** `instant`: as `formatInstant` writes it. @throws DamagedBackup, TargetFailure */
+  /**
+   * Opens the recovery point `instant`, as written by `formatInstant`. @throws DamagedBackup, TargetFailure
+   */
   static async open(
     target: Target,
     instant: string,
@@ -61,17 +63,21 @@ export class StoreAt {
     return this.mark?.wallMs ?? mark?.wallMs ?? endedAtMs;
   }
 
-  /** No epoch that was given before is above it. */
+  /** Upper bound of all epochs allocated before the recovery point. */
   get highestEpoch(): number {
     return Math.max(this.manifest.highestEpoch, this.mark?.highestEpoch ?? 0);
   }
 
-  /** Of the backup below it. */
+  /** Manifest of the base backup. */
   get manifest(): Manifest {
     return this.reader.manifest;
   }
 
-  /** To be closed by the caller: then its rows leave the disk. @throws DamagedBackup, TargetFailure */
+  /**
+   * Opens a partition. The caller must close it, which deletes its downloaded row files.
+   *
+   * @throws DamagedBackup, TargetFailure
+   */
   async partition(partition: number): Promise<RestoredPartition> {
     const { mark } = this;
     if (mark === null) return this.reader.partition(partition);

@@ -1,6 +1,6 @@
 /**
- * Looks through the backups of one life of a store: tells which there are, as their manifests say, and
- * deletes what is not to be kept. Which that is, `core/backup/retention.ts` decides.
+ * Lists the backups of one cluster incarnation from their manifests, and deletes those that are no longer
+ * retained. The retention rules are in `core/backup/retention.ts`.
  */
 import type { BackupOrderOf, BackupReportOf, BackupSummary } from '../../core/backup/backup-message.js';
 import { reasonText } from '../../core/backup/backup-message.js';
@@ -15,9 +15,9 @@ import type { StoredFile, Target } from './target.js';
 
 interface FoundFolder {
   id: string;
-  /** With the names that they have in it. */
+  /** Files in the directory, with names relative to it. */
   files: StoredFile[];
-  /** Null where there is none, or none that this release can read. */
+  /** Null if there is no manifest, or this release cannot read it. */
   manifest: Manifest | null;
 }
 
@@ -27,6 +27,7 @@ interface SurveyOrder extends Pick<BackupOrderOf<'survey'>, 'run' | 'folder' | '
 
 const toldMax = 10_000;
 
+/** Lists the backups and applies retention, if the command has a policy. Errors are returned in `reason`. */
 export async function survey(target: Target, order: SurveyOrder): Promise<BackupReportOf<'surveyed'>> {
   const { run, folder, wallMs, busy, keep, logMs } = order;
   const report = { type: 'surveyed' as const, run };
@@ -78,21 +79,22 @@ async function findFolders(target: Target, prefix: string): Promise<FoundFolder[
   return [...folders.values()];
 }
 
-/** Null if this release cannot read it; what it is of stays. */
+/** Returns null if this release cannot read the manifest. Such a backup is never deleted. */
 async function readManifest(target: Target, name: string): Promise<Manifest | null> {
   try {
     return parseManifest((await readWhole(target, name)).toString());
   } catch (error) {
     if (error instanceof BadManifest) return null;
-    // A concurrent survey has expired it.
+    // A concurrent retention pass has expired it.
     if (error instanceof TargetFailure && error.kind === 'missing') return null;
     throw error;
   }
 }
 
 /**
- * Killed in between, it is a backup still, and goes with the next look. Who has begun to restore it finds the
- * manifest under its other name for as long as the files are there.
+ * Expires a backup by renaming its manifest, with a copy followed by a delete. After a crash in between, the
+ * backup is still valid and the next pass expires it. A running restore finds the manifest under its new name
+ * for as long as the data files exist.
  */
 async function expire(target: Target, folder: string): Promise<void> {
   const manifest = `${folder}/${manifestName}`;
@@ -100,7 +102,7 @@ async function expire(target: Target, folder: string): Promise<void> {
   await target.delete(manifest);
 }
 
-/** Deletes files that no manifest names any more, or never did. */
+/** Deletes the files that no manifest references, once their grace period has passed. */
 async function tidy(target: Target, folder: string, found: FoundFolder, wallMs: number): Promise<void> {
   const { files, manifest } = found;
   const hasManifest = files.some(({ name }) => name === manifestName);
@@ -111,7 +113,7 @@ async function tidy(target: Target, folder: string, found: FoundFolder, wallMs: 
   const isStray = ({ name, changedAtMs }: StoredFile) =>
     manifest !== null && !named.has(name) && wallMs - changedAtMs >= filesStayMs;
   const gone = isOver ? files : files.filter(isStray);
-  // The note of when it expired goes last: without it, what is left would count as new.
+  // Delete the `expired` file last, because it records when the grace period started.
   const sorted = gone.sort((a, b) => Number(a.name === expiredName) - Number(b.name === expiredName));
   for (const { name } of sorted) await target.delete(`${folder}/${name}`);
 }

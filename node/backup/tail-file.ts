@@ -1,7 +1,7 @@
 /**
- * What was committed in the partitions that a worker archives, from before their rows were read: entry by
- * entry, in a form that no later release has to guess at. Without it a backup would show each partition at
- * another time.
+ * Builds a tail file: the entries committed in a worker's archived partitions since before their rows were
+ * read, decoded into tables that later releases can read. Without the tail, each partition of a backup would
+ * reflect a different point in time.
  */
 import { entryChanges, entryResult } from '../../core/protocol/entry-changes.js';
 import { entryContent, hasSeveralChanges } from '../../core/protocol/entry.js';
@@ -41,14 +41,14 @@ export class TailFile {
     return this.ranges.size === 0;
   }
 
-  /** What is in it: all that was committed between these positions. */
+  /** Returns the position ranges for which the file contains every committed entry. */
   get followed(): { partition: number; afterSeq: number; throughSeq: number }[] {
     return [...this.ranges].flatMap(([partition, ranges]) =>
       ranges.map(({ after, through }) => ({ partition, afterSeq: after, throughSeq: through })),
     );
   }
 
-  /** Entries that follow each other, all of them committed. */
+  /** Adds consecutive committed entries of a partition. */
   add(partition: number, entries: readonly Entry[]): void {
     const [first] = entries;
     const last = entries.at(-1);

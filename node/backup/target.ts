@@ -1,6 +1,6 @@
 /**
- * Where backups go, as those who write and read them see it. Names are relative to the target, with slashes.
- * Files are at most some 64 MiB, so one is always handed over whole.
+ * The storage interface for backups. Names are slash-separated paths relative to the target. Files are at
+ * most about 64 MiB, so each is written from a single buffer.
  */
 import { createHash } from 'node:crypto';
 import type { Readable } from 'node:stream';
@@ -9,32 +9,34 @@ import { setTimeout as pause } from 'node:timers/promises';
 export interface StoredFile {
   name: string;
   bytes: number;
-  /** By the clock of the target. */
+  /** Modification time on the target's clock. */
   changedAtMs: number;
 }
 
 export interface BackupKeys {
-  /** Public: what has data in it is encrypted to all of them; without any it is not. */
+  /** Public keys. Data files are encrypted to all of them, or left unencrypted if there are none. */
   recipients: readonly string[];
-  /** Private: what this process can read. */
+  /** Private keys with which this process can decrypt. */
   identities: readonly string[];
 }
 
 export interface Target {
-  /** For people. */
+  /** Human-readable location of the target. */
   readonly description: string;
-  /** For `data-files.ts`; without them nothing is encrypted. */
+  /** Encryption keys for `data-files.ts`. If absent, nothing is encrypted. */
   readonly keys?: BackupKeys;
-  /** Whole or not at all, and durable when it resolves. Replaces what has that name. */
+  /** Writes a file atomically, replacing any with the same name. It is durable when the promise resolves. */
   put(name: string, content: Uint8Array): Promise<void>;
   get(name: string): Promise<Readable>;
-  /** All files whose names begin so, in no order. */
+  /** Yields all files whose names start with `prefix`, in no particular order. */
   list(prefix: string): AsyncIterable<StoredFile>;
-  /** What is not there is no error. */
+  /** Deletes a file. A missing file is not an error. */
   delete(name: string): Promise<void>;
 }
 
-/** `missing`: there is no such file. `refused`: a person has to act. `unreachable`: it may be tried again. */
+/**
+ * `missing`: no such file. `refused`: an administrator must intervene. `unreachable`: a retry may succeed.
+ */
 export type FailureKind = 'missing' | 'refused' | 'unreachable';
 
 export class TargetFailure extends Error {
@@ -59,7 +61,7 @@ export function sha256Of(content: Uint8Array): string {
   return createHash('sha256').update(content).digest('hex');
 }
 
-/** Of what lies there, read back a piece at a time. */
+/** Returns the SHA-256 hash of a stored file, streaming its content. */
 export async function storedSha256(target: Target, name: string): Promise<string> {
   const hash = createHash('sha256');
   for await (const part of await target.get(name)) hash.update(part as Buffer);
@@ -70,8 +72,10 @@ const triesMax = 5;
 const firstPauseMs = 500;
 
 /**
- * Written, read back and compared: a target that says that it holds something may be wrong. Tried again while
- * that may help. Answers the hash.
+ * Writes a file, reads it back and compares the hashes, because a target may acknowledge data that it did not
+ * store correctly. Transient failures are retried with exponential backoff.
+ *
+ * @returns The SHA-256 hash, in hexadecimal.
  */
 export async function putChecked(target: Target, name: string, content: Uint8Array): Promise<string> {
   const sha256 = sha256Of(content);

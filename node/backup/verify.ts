@@ -66,7 +66,7 @@ export async function verifyTarget(target: Target, options: VerifyOptions): Prom
   }
 }
 
-/** Returns whether the oldest mark of a timeline has been deleted since the target was listed. */
+/** Returns whether the oldest restore point of a timeline has been deleted since the target was listed. */
 async function wasPruned({ target, timelines }: BackupCatalog): Promise<boolean> {
   for (const { folder, marks } of timelines) {
     if (marks.length === 0) continue;
@@ -133,7 +133,10 @@ class Verification {
     return selected;
   }
 
-  /** Verifies every mark, and each backup with the log up to the next backup. Returns the intact ranges. */
+  /**
+   * Verifies every restore point, and each backup with the log up to the next backup. Returns the intact
+   * ranges.
+   */
   private async verifyAll(timelines: readonly Timeline[]): Promise<RestorableRange[]> {
     const passed: Instant[] = [];
     const stretches = await this.catalog.stretchesOf(timelines);
