@@ -6,6 +6,7 @@ import type { Limits } from '../../core/limits.js';
 import { historyAnswerCodec, historyQuestionCodec } from '../../core/protocol/history.js';
 import type { HistoryAnswer, HistoryQuery, HistoryResult } from '../../core/protocol/history.js';
 import { decode, encode, WireError } from '../../core/protocol/wire.js';
+import { ownerOf } from '../../core/protocol/expiry.js';
 import { partitionOf } from '../../core/ring/hash.js';
 import type { WorkerId } from '../../core/ring/ring-record.js';
 import type { Questions } from '../coordinator/questions.js';
@@ -91,7 +92,8 @@ export class KeyHistories {
     const { id, local, isConnected } = this.options;
     asked.retryAt = Infinity;
     const ring = local.ring();
-    const partition = partitionOf(asked.query.key, ring?.partitionCount ?? 1);
+    // An internal key is stored in the partition of the key that it belongs to.
+    const partition = partitionOf(ownerOf(asked.query.key), ring?.partitionCount ?? 1);
     const record = ring?.partitions[partition];
     const primary = record?.primary.id ?? '';
     const canAsk = (worker: WorkerId) => worker === id || isConnected(worker);

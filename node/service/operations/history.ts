@@ -2,7 +2,7 @@
 import { deadlineKey, expiringKeyBytesMax } from '../../../core/protocol/expiry.js';
 import type { HistoryQuery, HistoryResult, PastChange } from '../../../core/protocol/history.js';
 import type { NotApplied } from '../../../core/protocol/operation.js';
-import { KeyOrderedRun, readWeight } from '../../coordinator/batch.js';
+import { KeyOrderedRun } from '../../coordinator/batch.js';
 import type { Operation, OperationContext } from '../operation.js';
 import { formatVersion } from '../versions.js';
 
@@ -15,6 +15,9 @@ export interface HistoryCommand {
 
 /** `expiring`: the changes that had a TTL or an owner, if that was requested. */
 export type VersionsResult = HistoryResult & { expiring?: ReadonlySet<PastChange> };
+
+/** Allows four concurrent lookups by default, because a worker admits only a few history reads at a time. */
+const lookupWeight = 64;
 
 export const history: Operation<HistoryCommand, VersionsResult> = {
   access: 'read',
@@ -47,7 +50,7 @@ function findExpiring(
   const puts = changes.filter(({ isDelete }) => !isDelete);
   new KeyOrderedRun(puts, {
     keyOf: ({ version }) => formatVersion(version),
-    weightOf: () => readWeight,
+    weightOf: () => lookupWeight,
     perform: (change, _index, performed) =>
       store.history({ ...query, version: change.version }, (record) => {
         if (record.type === 'notApplied') failure = record;

@@ -3,8 +3,10 @@ import { expect, it } from '@jest/globals';
 import { defaultLimits } from '../../../core/limits.js';
 import { encodeEntry } from '../../../core/protocol/entry.js';
 import type { Entry } from '../../../core/protocol/entry.js';
+import { deadlineKey } from '../../../core/protocol/expiry.js';
 import type { HistoryQuery, HistoryResult, PastRead } from '../../../core/protocol/history.js';
 import type { PeerMessage } from '../../../core/protocol/peer-message.js';
+import { partitionOf } from '../../../core/ring/hash.js';
 import type { WorkerId } from '../../../core/ring/ring-record.js';
 import { Questions } from '../../../node/coordinator/questions.js';
 import { KeyHistories } from '../../../node/history/key-histories.js';
@@ -119,4 +121,27 @@ it('a log is looked through to its beginning, whatever the size of its entries',
   }
   expect(told).toEqual(Array.from({ length: 25 }, (_, at) => String(2_900 - at * 100)));
   expect(Math.max(...voters.reads.map(({ bytesMax }) => bytesMax))).toBeLessThanOrEqual(1024 * 1024);
+});
+
+it('reads the expiry record of a key from the partition of that key', () => {
+  const partitionCount = 256;
+  const asked: number[] = [];
+  const record = { epoch: 1, primary: { id: 'a' }, voters: [{ id: 'a' }] };
+  const local = {
+    ring: () => ({ partitionCount, partitions: Array.from({ length: partitionCount }, () => record) }),
+    readPast: (partition: number) => asked.push(partition),
+  } as unknown as LocalReplicas;
+  const options = { clock: { now: () => 0, wall: () => 0 }, isConnected: () => true };
+  const questions = new Questions({ ...options, send: () => undefined });
+  const histories = new KeyHistories({ ...options, id: 'a', questions, local }, defaultLimits);
+  const key = bytes('session');
+  const query = {
+    key: deadlineKey(key),
+    version: { epoch: 1, seq: 1 },
+    throughSeq: 0,
+    limit: 1,
+    hasValues: false,
+  };
+  histories.read(query, () => undefined);
+  expect(asked).toEqual([partitionOf(key, partitionCount)]);
 });
