@@ -2,6 +2,13 @@
 import type { PeerRun, StoreRun } from './log-command.js';
 import { holds } from '../rules.js';
 
+/**
+ * Starts the `doubt` of a store report if the store must be replaced but keeps its vote until the controller
+ * revokes it. It is part of the text because a released message cannot gain a field. A controller of release
+ * 0.2.0 treats it as any other doubt.
+ */
+export const retiringPrefix = 'retiring: ';
+
 /** What was heard of a store: its newest run, and the durable position of its log. */
 export interface HeardRun {
   bootCount: number;

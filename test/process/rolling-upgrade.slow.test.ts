@@ -10,6 +10,7 @@ jest.setTimeout(400_000);
 const workers = [1, 2, 3];
 /** The ETag of every key that was written. */
 const versions = new Map<string, string | null>();
+const retriable = new Set<string>();
 let cluster: LoneProcesses;
 let baseline: string;
 
@@ -34,12 +35,13 @@ async function exercise(): Promise<void> {
   for (const worker of workers) {
     const key = `key-${versions.size}`;
     versions.set(key, await put(worker, key));
+    retriable.add(key);
   }
   for (const worker of workers) {
     const { keys } = (await (await send(worker, 'keys')).json()) as { keys: { key: string }[] };
     expect(keys.map(({ key }) => key)).toEqual([...versions.keys()].sort());
   }
-  for (const [key, version] of versions) expect([key, await put(1, key)]).toEqual([key, version]);
+  for (const key of retriable) expect([key, await put(1, key)]).toEqual([key, versions.get(key)]);
 }
 
 function fullyReplicated(): Promise<void> {
@@ -89,7 +91,10 @@ async function restartController(): Promise<void> {
     await restartController();
     await restartWorker(1);
     await restartWorker(2, { isWiped: true });
+    const written = versions.size;
     await restartWorker(3);
+    // Release 0.2.0 cannot read the scoped idempotency records that a fully upgraded cluster writes.
+    for (const key of [...versions.keys()].slice(written)) retriable.delete(key);
 
     cluster.build = baseline;
     await restartController();

@@ -244,8 +244,12 @@ export class ScenarioCluster {
 
   /** What the status offers. */
   private accept(): string[] {
-    const loss = this.cluster.controllers[0]?.run?.controller.status().acceptableLoss ?? null;
+    const status = this.cluster.controllers[0]?.run?.controller.status();
+    const loss = status?.acceptableLoss ?? null;
     if (loss === null) return ['nothing to accept'];
+    // Accepting the loss also gives up the stores of workers that are running but unreachable.
+    for (const { state, storeId } of status?.workers ?? [])
+      if (state !== 'ready') this.cluster.lostStores.add(storeId);
     this.cluster.disaster.give(loss.code);
     return [`accepted: ${loss.text}`];
   }

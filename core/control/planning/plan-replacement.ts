@@ -144,6 +144,7 @@ function joiningWorker(
     const facts = view.workers.get(id);
     // Named in the record, it would pass for one of this cluster, whatever it is.
     if (facts === undefined || facts.storeId === '' || !isSteady(facts) || !isVouched(facts)) continue;
+    if (facts.retirement !== '') continue;
     const joining = { id, storeId: facts.storeId };
     if (!hasIdentity(record.voters, joining)) return joining;
   }
@@ -194,6 +195,7 @@ function whyUseless(view: PlanView, partition: number, record: PartitionRecord, 
   if (hasIdentity(record.voters, learner)) return 'it is a voter';
   if (facts === undefined) return 'it is unknown';
   if (facts.storeId !== '' && facts.storeId !== learner.storeId) return 'it has another store';
+  if (facts.retirement !== '') return 'its store is being replaced';
   if (facts.deadAt !== null && view.now - facts.deadAt >= learnerAwayMs) return 'it is away';
   const desired = view.desired?.[partition]?.voters;
   if (desired === undefined || view.unsettled) return '';

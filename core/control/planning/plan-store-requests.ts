@@ -14,10 +14,30 @@ import type { PlanView } from './plan-view.js';
 
 export interface StoreRequest {
   worker: WorkerId;
-  request: ControlRequestOf<'remove' | 'giveUp' | 'deletePutAside'>;
+  request: ControlRequestOf<'remove' | 'compared' | 'giveUp' | 'deletePutAside'>;
 }
 
 export function planStoreRequests(view: PlanView): StoreRequest[] {
+  return [...revocation(view), ...deletions(view)];
+}
+
+/**
+ * Revokes the vote of a retiring store that no partition needs, after which it is quarantined like any store
+ * without a vote. Only one is selected, because each may be dispensable only while the others vote.
+ */
+function revocation(view: PlanView): StoreRequest[] {
+  const facts = view.workers
+    .all()
+    .filter((one) => one.retirement !== '' && one.liveness === 'alive' && isVouched(one))
+    .sort((a, b) => (a.id < b.id ? -1 : 1))
+    .find((one) => isDispensable(view, one));
+  if (facts === undefined) return [];
+  const { id, storeId, runId, retirement: doubt } = facts;
+  const request = { storeId, runId, doubt, isOfAnotherCluster: false, losses: [] };
+  return [{ worker: id, request: { type: 'compared', ...request } }];
+}
+
+function deletions(view: PlanView): StoreRequest[] {
   return view.workers.all().flatMap((facts) => {
     if (facts.liveness !== 'alive' || facts.store === null) return [];
     // It is not known yet whose it is.
@@ -45,16 +65,14 @@ function removal(
   return items.length === 0 ? null : { type: 'remove', storeId, runId, items };
 }
 
-function givingUp(
-  view: PlanView,
-  { id, storeId, runId, doubt }: WorkerFacts,
-): StoreRequest['request'] | null {
-  const identity = { id, storeId };
-  // Of all partitions, not only of those that name it: a record that is out of date would name too few.
-  const isSpare = view.record.partitions.every((record, partition) =>
-    isWholeWithout(view, partition, record, identity),
-  );
-  return isSpare ? { type: 'giveUp', storeId, runId, reason: doubt } : null;
+function givingUp(view: PlanView, facts: WorkerFacts): StoreRequest['request'] | null {
+  const { storeId, runId, doubt } = facts;
+  return isDispensable(view, facts) ? { type: 'giveUp', storeId, runId, reason: doubt } : null;
+}
+
+/** Checks all partitions, because an outdated ring may omit some that the store belongs to. */
+function isDispensable(view: PlanView, store: Identity): boolean {
+  return view.record.partitions.every((record, partition) => isWholeWithout(view, partition, record, store));
 }
 
 /**

@@ -6,7 +6,7 @@
  */
 import type { WorkerReportOf } from '../../protocol/control-message.js';
 import type { Emit } from '../control-event.js';
-import { doubtByRuns } from '../../protocol/store-runs.js';
+import { doubtByRuns, retiringPrefix } from '../../protocol/store-runs.js';
 import { lossesMax } from '../../ring/ring-notes.js';
 import type { AcceptedLoss, KnownStore, RingNotes } from '../../ring/ring-notes.js';
 import { fenceQuorum, hasIdentity, isLossAccepted, isNamedIn } from '../../ring/ring-record.js';
@@ -106,8 +106,11 @@ export class StoreRegister {
     // Within a run it only grows, and a vote that was given stays: this one was overtaken.
     const hadVote = before?.report.votes === true && !report.votes;
     if (!isFirst && (report.position < before.report.position || hadVote)) return false;
-    facts.store = { report, heardAt: isFirst ? now : before.heardAt };
-    if (report.doubt !== '') facts.doubt = report.doubt;
+    const isRetiring = report.doubt.startsWith(retiringPrefix);
+    const doubt = isRetiring ? '' : report.doubt;
+    facts.store = { report: { ...report, doubt }, heardAt: isFirst ? now : before.heardAt };
+    if (isRetiring) facts.retirement = report.doubt.slice(retiringPrefix.length);
+    if (doubt !== '') facts.doubt = doubt;
     if (report.votes) this.rememberReported(facts.id, report);
     return isFirst && !report.votes;
   }

@@ -51,6 +51,8 @@ export interface WorkerFacts {
   store: { report: WorkerReportOf<'store'>; heardAt: number } | null;
   /** Why its store has no vote and will not get one; '' if nothing speaks against it. */
   doubt: string;
+  /** Why its store must be replaced although it still votes; '' if it need not. */
+  retirement: string;
   /** It belongs to a copy of this cluster, or to an earlier one. */
   isOfAnotherCluster: boolean;
   leaving: boolean;
@@ -92,6 +94,7 @@ function newFacts(id: WorkerId, now: number): WorkerFacts {
     peersAt: -Infinity,
     store: null,
     doubt: '',
+    retirement: '',
     isOfAnotherCluster: false,
     leaving: false,
     diskFull: false,
@@ -171,6 +174,7 @@ export function identify(facts: WorkerFacts, storeId: string, bootCount: number)
   facts.rejectedConfiguration = [];
   facts.store = null;
   facts.doubt = '';
+  facts.retirement = '';
   facts.isOfAnotherCluster = false;
   facts.leaving = false;
   facts.diskFull = false;

@@ -9,7 +9,7 @@ import { putAsideMax } from '../../protocol/control-message.js';
 import type { ControlRequestOf, WorkerReportOf } from '../../protocol/control-message.js';
 import type { PeerMessageOf } from '../../protocol/peer-message.js';
 import { homeOfRun } from '../../protocol/run-id.js';
-import { isRunOf } from '../../protocol/store-runs.js';
+import { isRunOf, retiringPrefix } from '../../protocol/store-runs.js';
 import type { PeerRun, RecoveredStore, StoreRun } from '../../protocol/log-command.js';
 import type { WorkerId } from '../../ring/ring-record.js';
 import { holds } from '../../rules.js';
@@ -25,6 +25,8 @@ export class StoreStanding {
   doubt = '';
   /** Why another store has to take its place, though all that it says can be believed; '' if none has to. */
   private defect = '';
+  /** Why the store must be replaced once every partition can do without its vote; '' if it need not. */
+  private retirement = '';
   /** It may hold what no other store has: it is never deleted, whoever orders it to be given up. */
   private mayBeOnlyCopy = false;
   /** Of partitions that began anew after a loss was accepted: the last epoch before. */
@@ -135,8 +137,11 @@ export class StoreStanding {
   }
 
   /**
-   * The leader's log lacks entries that are known here to be committed: others have lost them. They are kept,
-   * without a vote, for a person to look at. `keptThrough`: so far the leader has what is here.
+   * Returns whether following the leader would delete committed entries. They are then kept for manual review,
+   * which requires replacing the store. The store keeps its vote until the controller revokes it, because its
+   * other partitions are intact and may need it for their quorum.
+   *
+   * @param keptThrough - The last position that the leader's log shares with this replica.
    */
   wouldLose(replica: Replica, keptThrough: number): boolean {
     const known = this.isOfBefore(replica) ? replica.log.durable.lastSeq : replica.log.durableCommitSeq;
@@ -144,8 +149,14 @@ export class StoreStanding {
     if (keptThrough >= committed || !holds('committed-never-cut')) return false;
     this.mayBeOnlyCopy = true;
     const { partition } = replica;
-    this.distrust(`it holds entries of partition ${partition} that were committed and that others lost`);
+    this.retire(`it holds entries of partition ${partition} that were committed and that others lost`);
     return true;
+  }
+
+  private retire(reason: string): void {
+    if (this.retirement !== '') return;
+    this.retirement = retiringPrefix + reason;
+    this.context.logEvent('the store has to be replaced', { reason });
   }
 
   /**
@@ -194,7 +205,7 @@ export class StoreStanding {
   report(): WorkerReportOf<'store'> {
     const { storeId, bootCount, runId } = this.context.self;
     const { home, isVouched: votes } = this;
-    const doubt = this.doubt === '' ? this.defect : this.doubt;
+    const doubt = [this.doubt, this.defect, this.retirement].find((reason) => reason !== '') ?? '';
     const runs = this.runs.map((run) => ({ ...run }));
     return {
       type: 'store',
