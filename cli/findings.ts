@@ -39,7 +39,7 @@ export interface StatusView {
 export interface RestartsView {
   summary: string;
   workers: { id: string; safe: boolean; withoutQuorum: number; reason: string }[];
-  /** An earlier release says nothing of it. */
+  /** The state of the backups, if the controller reports it. */
   backup?: { state: 'good' | 'late' | 'failed' | 'none' | 'unknown'; text: string };
 }
 

@@ -84,7 +84,7 @@ async function readRestarts(
   try {
     return (await readView<RestartsView>(await controllers(), '/v1/safety', timeout, fetch)).view;
   } catch (error) {
-    // It is away, or of an earlier release.
+    // The worker is unreachable.
     if (error instanceof KvorumError) return null;
     throw error;
   }

@@ -50,7 +50,7 @@ export interface ClusterHead {
   remainingMs: number | null;
   /** Silence after which a worker is suspected. */
   suspicionMs: number;
-  /** A standby operator, and one of an earlier release, says nothing of it. */
+  /** Absent in the snapshot of a standby operator. */
   backup?: BackupSnapshot;
 }
 

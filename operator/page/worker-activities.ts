@@ -111,7 +111,7 @@ export class WorkerActivities {
       const newestSlot = activity.slots.at(-1)?.slot ?? this.told.get(id)?.newestSlot ?? 0;
       this.told.set(id, { disk: activity.disk, at: this.clock.now(), newestSlot });
     } catch {
-      // Gone, or of a release that does not tell: what it told before gets old.
+      // The worker is unreachable, so its last report goes stale.
     }
   }
 

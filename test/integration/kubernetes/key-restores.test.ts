@@ -51,7 +51,7 @@ class Operator {
 
   constructor() {
     const workers = ['w1', 'w2'].map((id) => {
-      return { id, connected: true, liveness: 'alive', runId: 'run.backup' };
+      return { id, connected: true, liveness: 'alive', runId: 'run' };
     });
     this.restores = new KeyRestores({
       clock: timers(),

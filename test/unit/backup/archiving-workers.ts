@@ -30,7 +30,7 @@ export function factsOf(record: RingRecord, workers: readonly WorkerId[]): Sourc
   for (const id of workers) {
     const facts = directory.ensure(id, 0);
     if (facts === undefined) continue;
-    Object.assign(facts, { ...storeOf(id), bootCount: 1, connected: true, runId: 'x.backup' });
+    Object.assign(facts, { ...storeOf(id), bootCount: 1, connected: true, runId: 'x' });
     heard(facts, null, 0);
   }
   record.partitions.forEach(({ voters, primary }, partition) => {

@@ -34,7 +34,7 @@ it('lets only upgraded workers delete', () => {
   const { backups, facts, sent } = start(1_000);
   const keep = { ...parseKeep('last=1'), groups: [{ ids: ['2026-01-01T00-00-00Z'], keep: null }] };
   backups.survey(target, keep, () => undefined);
-  Object.assign(facts.workers.get('c') ?? {}, { runId: 'x.backup.rpo' });
+  Object.assign(facts.workers.get('c') ?? {}, { runId: 'x.rpo' });
   backups.survey(target, keep, () => undefined);
   expect(sent).toMatchObject([
     { worker: 'a', type: 'survey', keep: null, logMs: null },

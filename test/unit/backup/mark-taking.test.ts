@@ -18,7 +18,7 @@ function ringOfTwo(): RingRecord {
 
 class Scene {
   readonly sent: (MarkRequest & { to: string })[] = [];
-  runId = 'run.backup';
+  runId = 'run';
   readonly marks = new MarkTaking({
     record: ringOfTwo,
     runIdOf: () => this.runId,
@@ -101,7 +101,7 @@ describe('a mark', () => {
 });
 
 /** Takes a mark over slow links. Returns the outcome and the pause limit of each attempt. */
-function takeOverSlowLinks(roundTripMs: number, runId = 'run.backup.rpo', silent = '') {
+function takeOverSlowLinks(roundTripMs: number, runId = 'run.rpo', silent = '') {
   const inFlight: { at: number; to: string; request: ControlRequest }[] = [];
   const pauses = new Map<number, { from: number; limitMs: number }>();
   let now = 0;
@@ -135,10 +135,10 @@ describe('the write pause', () => {
   });
 
   it('stays short while a worker does not respond', () => {
-    expect(new Set(takeOverSlowLinks(10, 'run.backup.rpo', 'b').limits)).toEqual(new Set([markHoldMs]));
+    expect(new Set(takeOverSlowLinks(10, 'run.rpo', 'b').limits)).toEqual(new Set([markHoldMs]));
   });
 
   it('stays short for workers that predate longer pauses', () => {
-    expect(new Set(takeOverSlowLinks(300, 'run.backup').limits)).toEqual(new Set([markHoldMs]));
+    expect(new Set(takeOverSlowLinks(300, 'run').limits)).toEqual(new Set([markHoldMs]));
   });
 });

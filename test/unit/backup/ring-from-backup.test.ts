@@ -36,7 +36,7 @@ class Beginning {
   constructor() {
     for (const facts of this.scene.workers.all()) {
       facts.replicas.clear();
-      facts.runId = `run of ${facts.id}.backup`;
+      facts.runId = `run of ${facts.id}`;
     }
   }
 

@@ -20,7 +20,7 @@ const storeId = 'sc';
 /** Its runs began at 0, 10 and 20. */
 const runs = [1, 2, 3].map((bootCount) => ({
   bootCount,
-  runId: `run-${bootCount}.orders`,
+  runId: `run-${bootCount}`,
   begunAt: 10 * (bootCount - 1),
 }));
 
@@ -39,7 +39,7 @@ beforeEach(() => {
 /** The store as its newest run tells of it, with the runs up to that one. */
 function reportOf(bootCount: number, change: Partial<StoreReport> = {}): StoreReport {
   const listed = runs.slice(0, bootCount);
-  const run = { bootCount, runId: `run-${bootCount}.orders` };
+  const run = { bootCount, runId: `run-${bootCount}` };
   const state = { home: '', position: 25, runs: listed, votes: false, doubt: '', hasDiskPressure: false };
   return { type: 'store', storeId, ...run, ...state, putAside: [], ...change };
 }
@@ -53,7 +53,7 @@ function hear(report: StoreReport, at: number): WorkerFacts {
 }
 
 function notesOf(...stores: Partial<KnownStore>[]): RingNotes {
-  const usual = { id: 'c', storeId, bootCount: 3, runId: 'run-3.orders', position: 25 };
+  const usual = { id: 'c', storeId, bootCount: 3, runId: 'run-3', position: 25 };
   return {
     life: 'life',
     epochsAbove: 0,
@@ -73,7 +73,7 @@ function answers(readAt: number): string[] {
 
 describe('a store that was opened', () => {
   it('waits for a document that was read since: another controller may have written what it knows', () => {
-    register.inherit(notesOf({ bootCount: 1, runId: 'run-1.orders', position: 5 }));
+    register.inherit(notesOf({ bootCount: 1, runId: 'run-1', position: 5 }));
     hear(reportOf(2), 100);
     expect(answers(99)).toEqual([]);
     register.inherit(notesOf({}));
@@ -93,14 +93,14 @@ describe('a store that was opened', () => {
     ['had reached', 20, ''],
     ['had not come to', 21, 'lacks what it had written'],
   ])('may begin its next run where the last one %s', (_what, position, doubt) => {
-    register.inherit(notesOf({ bootCount: 2, runId: 'run-2.orders', position }));
+    register.inherit(notesOf({ bootCount: 2, runId: 'run-2', position }));
     hear(reportOf(3), 100);
     expect(answers(100)).toEqual([doubt === '' ? '' : expect.stringContaining(doubt)]);
   });
 
   it('is held against the newest that any document told', () => {
     register.inherit(notesOf({}));
-    register.inherit(notesOf({ bootCount: 1, runId: 'run-1.orders', position: 5 }, { position: 24 }));
+    register.inherit(notesOf({ bootCount: 1, runId: 'run-1', position: 5 }, { position: 24 }));
     expect(register.notes(record).stores).toEqual(notesOf({}).stores);
     hear(reportOf(2), 100);
     expect(answers(100)).toEqual([expect.stringContaining('lacks a run')]);

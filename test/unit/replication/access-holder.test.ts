@@ -67,7 +67,7 @@ describe('a worker', () => {
   it('takes none of a worker that its ring does not name', () => {
     const { a, adopted, fromPeer } = started(null);
     a.publish({ epoch: 1 });
-    a.worker.peerConnected({ id: 'x', storeId: 's', bootCount: 1, runId: 'run.orders.acl' });
+    a.worker.peerConnected({ id: 'x', storeId: 's', bootCount: 1, runId: 'run' });
     a.from('x', { type: 'access', ...copy(9) });
     fromPeer(2);
     expect(adopted).toEqual([2]);

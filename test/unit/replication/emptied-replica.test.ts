@@ -34,7 +34,7 @@ it.each([
 
 it('is deleted only when the controller orders it', () => {
   const a = new ScriptedWorker(emptied);
-  a.worker.controllerConnected('controller', 'controller.orders');
+  a.worker.controllerConnected('controller', 'controller');
   a.publish({
     epoch: 2,
     voters: [{ id: 'b', storeId: 'store-b' }],

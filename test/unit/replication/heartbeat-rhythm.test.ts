@@ -84,7 +84,7 @@ describe('heartbeats of a worker at rest', () => {
 
 it.each([
   ['on each change', 'run.orders.cfg', [[], ['certificate'], []]],
-  ['never to a controller that cannot decode the report', 'run.orders.acl', []],
+  ['never to a controller that cannot decode the report', 'run', []],
 ])('rejected configuration is reported %s', (_when, runId, reports) => {
   const a = new ScriptedWorker();
   a.worker.controllerConnected('controller', runId);

@@ -11,7 +11,7 @@ const putAside = [
 describe('a worker with stores beside the one in use', () => {
   it('tells the controller of them, and whether it lacks room', () => {
     const a = new ScriptedWorker();
-    a.worker.controllerConnected('c', 'controller.orders');
+    a.worker.controllerConnected('c', 'controller');
     a.diskMeasured({ freeBytes: 1e11, putAside });
     a.pass(1_000);
     expect(a.storeReports.at(-1)).toMatchObject({ putAside, hasDiskPressure: false });
@@ -49,7 +49,7 @@ describe('a store that is given up', () => {
 
   it('goes on while its table is broken, and says so, until it is ordered to', () => {
     const a = new ScriptedWorker();
-    a.worker.controllerConnected('c', 'controller.orders');
+    a.worker.controllerConnected('c', 'controller');
     a.worker.foundCorruption(null);
     a.pass(1_000);
     const doubt = 'the structure of its table is damaged';
@@ -71,7 +71,7 @@ describe('a store that is an older image', () => {
   const own = { id: 'a', storeId: 'store-a', bootCount: 1, runId: 'run', position: 0 };
   const doubted = () => {
     const a = new ScriptedWorker();
-    a.worker.controllerConnected('c', 'controller.orders');
+    a.worker.controllerConnected('c', 'controller');
     const doubt = 'it is an older image';
     a.worker.controllerRequest('c', {
       type: 'compared',

@@ -8,7 +8,7 @@ import { encodeRing } from '../../../core/protocol/ring-payload.js';
 import type { RingRecord } from '../../../core/ring/ring-record.js';
 import { ScriptedWorker } from './harness.js';
 
-const runId = 'run-9.orders';
+const runId = 'run-9';
 const stranger = { id: 'x', storeId: 'store-x', bootCount: 1, runId };
 
 function settled(): { a: ScriptedWorker; ring: RingRecord } {

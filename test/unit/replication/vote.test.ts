@@ -9,7 +9,7 @@ import { Context } from '../../../core/replication/state/context.js';
 import { checksum } from '../../../node/storage/checksum.js';
 import { ScriptedWorker, voters } from './harness.js';
 
-const runId = 'run-1.orders';
+const runId = 'run-1';
 const peers = voters.slice(1);
 
 /** Peers that compare stores, as they are connected anew. */
@@ -78,7 +78,7 @@ describe('a store that has its vote', () => {
   it('loses it when a peer remembers a newer run', () => {
     const a = new ScriptedWorker();
     expect(votes(a)).toBe(true);
-    const run = { storeId: 'store-a', bootCount: 9, runId: 'a later run.orders' };
+    const run = { storeId: 'store-a', bootCount: 9, runId: 'a later run' };
     a.from('b', { type: 'remembered', ...run, storeId: 'another' });
     expect(votes(a)).toBe(true);
     a.from('b', { type: 'remembered', ...run });
@@ -89,7 +89,7 @@ describe('a store that has its vote', () => {
 describe('the store of a peer', () => {
   const runs = [{ bootCount: 1, runId, begunAt: 0 }];
   const own = { type: 'ownStore', storeId: 'store-b', runId, position: 5, runs } as const;
-  const next = { bootCount: 2, runId: 'run-2.orders', begunAt: 5 };
+  const next = { bootCount: 2, runId: 'run-2', begunAt: 5 };
 
   function answersTo(a: ScriptedWorker, message: PeerMessageOf<'ownStore'>): string[] {
     connect(a);
@@ -126,7 +126,7 @@ describe('the store of a peer', () => {
 });
 
 it('where a store gets its vote is written in it, so that a copy elsewhere is told from it', () => {
-  const self = { id: 'a', storeId: 'store-a', bootCount: 1, runId: 'run.@here.orders' };
+  const self = { id: 'a', storeId: 'store-a', bootCount: 1, runId: 'run.@here' };
   const context = new Context(self, 'c', defaultLimits, checksum);
   const { storeId, runId } = self;
   const answer = { type: 'compared', storeId, runId, isOfAnotherCluster: false, doubt: '' } as const;

@@ -15,7 +15,7 @@ afterEach(mendRules);
 describe('a replica that the ring leaves out', () => {
   function leftOut(commitSeq = 3): ScriptedWorker {
     const a = new ScriptedWorker({ lastSeq: 3, tail: [...log], commitSeq });
-    a.worker.peerConnected({ id: 'b', storeId: 'store-b', bootCount: 1, runId: 'run-b.orders' });
+    a.worker.peerConnected({ id: 'b', storeId: 'store-b', bootCount: 1, runId: 'run-b' });
     a.settle();
     const others = [...voters.slice(1), { id: 'd', storeId: 'store-d' }];
     a.publish({ epoch: 2, primary, voters: others });
@@ -71,7 +71,7 @@ describe('a replica that the ring leaves out', () => {
   it('is compared by its primary with the log there', () => {
     const a = new ScriptedWorker({ lastSeq: 3, tail: [...log], commitSeq: 3 });
     a.serve(2);
-    a.worker.peerConnected({ id: 'd', storeId: 'store-d', bootCount: 1, runId: 'run-d.orders' });
+    a.worker.peerConnected({ id: 'd', storeId: 'store-d', bootCount: 1, runId: 'run-d' });
     const ask = (epoch: number, lastSeq: number, epochs: number[]) => {
       const epochStarts = epochs.map((started) => ({ epoch: started, firstSeq: 1 }));
       a.from('d', { type: 'leftOut', partition: 0, epoch, epochStarts, lastSeq });
