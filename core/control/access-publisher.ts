@@ -1,6 +1,6 @@
 /**
- * Brings the document of who may do what to every worker: at once when there is another one, and again to
- * those that have not said that they hold it.
+ * Distributes the access policy to all workers. It is sent immediately when it changes, and resent to workers
+ * that have not yet reported its version.
  */
 import type { Limits } from '../limits.js';
 import type { AccessCopy } from '../protocol/access-copy.js';
@@ -32,7 +32,10 @@ export class AccessPublisher {
     }
   }
 
-  /** Each run of a worker is told once, whatever it holds: it learns that nobody knows of a newer one. */
+  /**
+   * Returns whether to send the policy to a worker. Every boot receives it once, even if it already has this
+   * version, as confirmation that no newer one exists.
+   */
   private isDue(
     { liveness, runId, access, accessSentAt }: WorkerFacts,
     { version }: AccessCopy,

@@ -1,6 +1,6 @@
 /**
- * What the controller's machine is told and what it wants done. The shell of the program turns calls of its
- * ports into events and effects into calls; the simulator runs the same shell.
+ * Input events and output effects of the controller state machine. The controller process converts the
+ * results of its ports into events and executes the effects. The simulator runs the same code.
  */
 import type { MarkOutcome } from '../backup/mark-taking.js';
 import type { AccessCopy } from '../protocol/access-copy.js';
@@ -8,16 +8,19 @@ import type { ControlRequest, WorkerReport } from '../protocol/control-message.j
 import type { RingNotes } from '../ring/ring-notes.js';
 import type { Member, RingRecord, WorkerId } from '../ring/ring-record.js';
 
+/** Result of reading the persisted ring. */
 export type LoadOutcome =
   | { status: 'loaded'; record: RingRecord; notes: RingNotes | null; revision: string }
   | { status: 'absent' }
   | { status: 'failed'; reason: string };
 
-/** `unknown`: no answer, or one that does not tell: it may have been done. */
+/**
+ * Result of a compare-and-swap on the ring. With `unknown` (no or an ambiguous response) it may have applied.
+ */
 export type SwapOutcome =
   { status: 'swapped'; revision: string } | { status: 'conflict' } | { status: 'unknown'; reason: string };
 
-/** `refused`: nobody listens there. `silent`: no answer in time, or one from somebody else. */
+/** Result of a probe. `refused`: connection refused. `silent`: timeout, or a different process responded. */
 export type ProbeOutcome = 'answered' | 'refused' | 'silent';
 
 /** A worker that should exist, from the local configuration or the StatefulSet and its pods. */
@@ -30,11 +33,11 @@ export interface WorkerExpectation {
   isSecure?: boolean;
   zone: string;
   /**
-   * What the platform says of the process, if it says anything (a pod's readiness); a suspicion, never a
-   * proof.
+   * Readiness according to the platform (pod readiness), or null if it reports none. It can raise a
+   * suspicion, but never proves a failure.
    */
   ready: boolean | null;
-  /** Asked to go: its replicas are moved elsewhere first, or (`restart`) only its primaries. */
+  /** Desired state. `restart` moves the worker's primaries elsewhere, and `remove` moves all its replicas. */
   wish: 'stay' | 'restart' | 'remove';
 }
 
@@ -42,10 +45,10 @@ export type PeerAddress = Pick<Member, 'host' | 'peerPort'>;
 
 export type ControlEvent =
   | { type: 'tick' }
-  /** `done` is told once, a moment later. */
+  /** Requests a consistent cut. `done` is called once, with the outcome. */
   | { type: 'markWanted'; done: (outcome: Exclude<MarkOutcome, 'waiting'>) => void }
   | { type: 'expected'; workers: WorkerExpectation[] }
-  /** Who may do what is another document. */
+  /** The access policy has changed. */
   | { type: 'access'; document: AccessCopy }
   | { type: 'connected'; worker: WorkerId; storeId: string; bootCount: number }
   | { type: 'disconnected'; worker: WorkerId }
@@ -56,7 +59,7 @@ export type ControlEvent =
 
 export type ControlEffect =
   | { type: 'connect'; workers: ReadonlyMap<WorkerId, PeerAddress> }
-  /** `via` not null: through that worker. */
+  /** Sends a request, relayed by the worker `via` unless that is null. */
   | { type: 'send'; worker: WorkerId; via: WorkerId | null; request: ControlRequest }
   | { type: 'probe'; token: number; worker: WorkerId; timeoutMs: number }
   | { type: 'load'; token: number }
@@ -64,5 +67,5 @@ export type ControlEffect =
   | { type: 'note'; message: string; fields: Record<string, string | number | boolean> }
   | { type: 'stop'; reason: string };
 
-/** Where the parts of the machine put what they want done. */
+/** Callback through which the components of the state machine emit effects. */
 export type Emit = (effect: ControlEffect) => void;

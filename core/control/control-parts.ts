@@ -1,6 +1,6 @@
 /**
- * The parts of the controller and how they are joined: what it knows (workers, stores, the ring document),
- * what it does (requests, edits of the ring, reconfigurations), and what it remembers of that.
+ * Creates and wires the components of the controller: its view of the cluster (workers, local stores, the
+ * persisted ring), its actions (requests, ring edits, reconfigurations), and their retry state.
  */
 import { MarkTaking } from '../backup/mark-taking.js';
 import type { Limits } from '../limits.js';
@@ -26,11 +26,11 @@ import { isCompared, isPresent, WorkerDirectory } from './workers/worker-directo
 export interface MachineOptions extends ChosenShape {
   id: string;
   home: string;
-  /** The code by which a person accepts a loss, see `planning/acceptable-loss.ts`; '' if none was given. */
+  /** Returns the token that confirms data loss, or '' if none is set. See `planning/acceptable-loss.ts`. */
   acceptedLoss?: () => string;
-  /** A `WantedRestore` as JSON, from which a new store is made; '' if it begins empty. */
+  /** A `WantedRestore` as JSON from which to restore a new cluster, or '' to start empty. */
   restore?: string;
-  /** Counted into; one of its own if none is given. */
+  /** Stats to update. Defaults to a new instance. */
   measurements?: ControlMeasurements;
 }
 
@@ -57,7 +57,7 @@ export class ControlParts {
   constructor(
     options: MachineOptions,
     private readonly emit: Emit,
-    /** There is a ring document where there was none. */
+    /** Called after the initial ring has been persisted. */
     ringCreated: (now: number) => void,
   ) {
     const { id, home, clusterId, limits, acceptedLoss = () => '', restore = '' } = options;
@@ -115,7 +115,7 @@ export class ControlParts {
     this.watch.taskEnded(outcome);
   }
 
-  /** Lets go of the reconfigurations that have ended: others may begin. */
+  /** Removes finished reconfigurations, and triggers planning so that others can start. */
   sweep(): void {
     if (this.reconfigurations.sweep()) this.schedule.planAtOnce();
   }

@@ -1,7 +1,7 @@
 /**
- * The controller: observes the workers, holds what it sees against the ring record, and acts through
- * reconfigurations and small changes of the record. Level-triggered: everything it does follows from what it
- * sees now, so a controller that was killed between any two of its effects is continued by the next one.
+ * The controller state machine. It observes the workers, compares their state with the ring, and acts through
+ * reconfigurations and small ring edits. It is level-triggered: every action follows from the current state,
+ * so if a controller is killed between any two effects, the next one continues its work.
  */
 import type { RingRecord } from '../ring/ring-record.js';
 import type { MarkOutcome } from '../backup/mark-taking.js';
@@ -18,9 +18,9 @@ export class ControllerMachine {
   private readonly parts: ControlParts;
   private readonly planner: Planner;
   private readonly workerEvents: WorkerEvents;
-  /** What a ring still waits for. */
+  /** Describes what the controller is waiting for before it has a ring. */
   private awaited = 'the ring document';
-  /** Who wants the mark that is being taken. */
+  /** Callbacks waiting for the consistent cut in progress. */
   private markWanted: ((outcome: Exclude<MarkOutcome, 'waiting'>) => void)[] = [];
 
   constructor(options: MachineOptions) {
@@ -33,7 +33,12 @@ export class ControllerMachine {
     this.workerEvents = new WorkerEvents(this.parts);
   }
 
-  /** `now`: monotonic milliseconds; `wall`: milliseconds since 1970, which may jump. */
+  /**
+   * Processes one event and returns the effects to execute.
+   *
+   * @param now - Monotonic time, in milliseconds.
+   * @param wall - Milliseconds since the Unix epoch. It may jump.
+   */
   step(event: ControlEvent, now: number, wall: number): ControlEffect[] {
     const { document, schedule, watch } = this.parts;
     document.epochs.tell(now, wall);
@@ -53,7 +58,7 @@ export class ControllerMachine {
     return this.parts.schedule.isIdle && this.markWanted.length === 0;
   }
 
-  /** It is about to end: it begins nothing that can wait for the next controller. */
+  /** Prepares for shutdown: stops starting work that can wait for the next controller. */
   finish(): void {
     this.planner.finishing = true;
   }
@@ -67,7 +72,7 @@ export class ControllerMachine {
       case 'access':
         return this.parts.access.publish(event.document, now);
       case 'markWanted':
-        // One that was begun before may be older than what whoever asks has seen.
+        // Restart the cut: one that started earlier may miss writes that this caller has seen.
         this.markWanted.push(event.done);
         this.parts.marks.begin(now);
         return this.tickMark(now);

@@ -1,6 +1,7 @@
-/** What the planners ask for, and how it ended: several folders here share these types. */
+/** Types shared by the planners and the reconfiguration code: the tasks to run and their outcomes. */
 import type { Identity, WorkerId } from '../ring/ring-record.js';
 
+/** Kind of reconfiguration: first configuration, failover, primary handover (`move`) or voter replacement. */
 export type TaskKind = 'first' | 'failover' | 'move' | 'replace';
 
 /** A change of one partition's configuration. */
@@ -8,17 +9,17 @@ export interface Task {
   partition: number;
   kind: TaskKind;
   reason: string;
-  /** Who leads where logs are equally good, the first first. */
+  /** Preferred leaders among equally up-to-date replicas, most preferred first. */
   preferred: WorkerId[];
   /**
-   * One voter takes the place of another: it was filled as a learner before, unless nothing else could be
-   * done.
+   * The voter change, or null if there is none. The joining voter has first caught up as a learner, unless
+   * that was impossible.
    */
   replacement: { leaving: Identity | null; joining: Identity | null } | null;
-  /** The primary, which lives, pauses its writes until this replica's log is as long as its own. */
+  /** If not null, the live primary pauses writes until this replica has caught up with its log. */
   pauseFor: Identity | null;
   leftOut: ReadonlySet<WorkerId>;
-  /** Who holds the partition first; null if it has a configuration already. */
+  /** Voters for the partition's first configuration, or null to use those in the ring. */
   initialMembers: Identity[] | null;
 }
 
@@ -26,15 +27,15 @@ export interface Task {
 export interface TaskOutcome {
   task: Task;
   done: boolean;
-  /** It is done as it was planned: another leader may have had to be chosen. */
+  /** Whether the result is as planned. A task can be `done` with a different leader than intended. */
   achieved: boolean;
   reason: string;
-  /** Stores that answered had lost what they had acknowledged. */
+  /** Whether responding stores had lost acknowledged writes. */
   lostData: boolean;
-  /** The chosen replica that did not bring its peers in sync. */
+  /** The chosen leader, if it failed to sync its peers. */
   failedLeader: WorkerId | null;
   tookMs: number;
-  /** The epoch that was allocated; 0 for none. */
+  /** The allocated epoch, or 0 if none was allocated. */
   epoch: number;
 }
 

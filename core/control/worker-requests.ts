@@ -1,6 +1,6 @@
 /**
- * What goes out to the workers: whom to keep a stream to, requests, directly or through another worker, and
- * the ring whenever something in it concerns them.
+ * The controller's outgoing traffic to workers: which connections to maintain, direct and relayed requests,
+ * and publication of the ring whenever a change affects the workers.
  */
 import type { ControlRequest } from '../protocol/control-message.js';
 import type { Limits } from '../limits.js';
@@ -12,17 +12,18 @@ import { hasCurrentAddresses, workerAddresses } from './ring/membership.js';
 import type { RingDocument } from './ring/ring-document.js';
 import type { WorkerDirectory, WorkerFacts } from './workers/worker-directory.js';
 
-/** From one complete report of a worker to the next. */
+/** Interval between complete reports of a worker, in heartbeats. */
 const completeReportHeartbeats = 60;
 
 export class WorkerRequests {
   /**
-   * The newest version that every worker should have; changes that allocate an epoch alone concern nobody.
+   * The latest ring version that every worker should have. Versions that only allocate an epoch are not
+   * published.
    */
   publishedVersion = 0;
-  /** The addresses in the record are those that the platform tells, or were when it was published first. */
+  /** Whether the ring's addresses have matched the platform's at least once, which enables publishing. */
   private isPlaced = false;
-  /** Whom there should be a stream to, as it was said last. */
+  /** The serialized addresses of the last `connect` effect. */
   private connections = '';
   private payload: { version: number; bytes: Uint8Array } | null = null;
 
@@ -33,7 +34,7 @@ export class WorkerRequests {
     private readonly emit: Emit,
   ) {}
 
-  /** Streams to whom the platform names, and to who still holds something. */
+  /** Maintains connections to all expected workers and all remaining ring members. */
   connect(): void {
     const addresses = workerAddresses(this.document.record, this.workers);
     const key = JSON.stringify([...addresses]);
@@ -42,7 +43,7 @@ export class WorkerRequests {
     this.emit({ type: 'connect', workers: addresses });
   }
 
-  /** Directly where there is a stream, else through a worker that says it has one. */
+  /** Sends a request directly if connected, otherwise through a worker that reports a connection. */
   send(worker: WorkerId, request: ControlRequest): void {
     const facts = this.workers.get(worker);
     let via: WorkerId | null = null;
@@ -54,14 +55,14 @@ export class WorkerRequests {
     this.emit({ type: 'send', worker, via, request });
   }
 
-  /** Now and then everything: a heartbeat that told a change may have been lost. */
+  /** Periodically requests a complete report, because a heartbeat with a change may have been lost. */
   askAgain(facts: WorkerFacts, now: number): void {
     const { heartbeatMs } = this.limits;
     const pauseMs = facts.complete ? completeReportHeartbeats * heartbeatMs : heartbeatMs;
     if (now - facts.reportAskedAt >= pauseMs) this.askForAll(facts, now);
   }
 
-  /** One that is reached through others alone sends no heartbeats: its highest promise has to do. */
+  /** Requests the highest promise of a worker that is reachable only by relay, and so sends no heartbeats. */
   askForRing(facts: WorkerFacts, now: number): void {
     if (now - facts.reportAskedAt < this.limits.heartbeatMs) return;
     facts.reportAskedAt = now;
@@ -74,8 +75,8 @@ export class WorkerRequests {
   }
 
   /**
-   * Tells all workers of the record as it is now. Not before the platform has told where they are: the
-   * document may have come from elsewhere, with addresses that lead to the cluster it was copied from.
+   * Sends the current ring to all workers, but only once its addresses match the platform's. A cloned ring
+   * may still contain the addresses of the original cluster.
    */
   publish(now: number): void {
     const { record } = this.document;
@@ -86,7 +87,7 @@ export class WorkerRequests {
     for (const facts of this.workers.all()) this.sendRing(facts, now);
   }
 
-  /** Tells those again that have not taken it yet. */
+  /** Resends the ring to workers that have not yet reported its version. */
   republish(now: number): void {
     this.publish(now);
     for (const facts of this.workers.all()) {

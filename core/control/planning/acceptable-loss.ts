@@ -1,8 +1,10 @@
 /**
- * Partitions that cannot come back by themselves: too many of their disks are gone, or hold less than they
- * had acknowledged. A person may accept that, by a code made of the facts; then these partitions alone begin
- * anew with what the disks that are there hold. Nothing is offered while a missing disk may just be on its
- * way back.
+ * Unsafe recovery of partitions that cannot recover automatically, because too many of their disks are gone
+ * or have lost acknowledged writes.
+ *
+ * An administrator confirms the data loss with a token derived from the current state. Only these partitions
+ * are then reinitialized, from the data on the remaining disks. Recovery is not offered while a missing disk
+ * may still return.
  */
 import type { ReplicaReport } from '../../protocol/control-message.js';
 import { hashKey } from '../../ring/hash.js';
@@ -17,28 +19,30 @@ import type { PlanView } from './plan-view.js';
 
 export interface LostPartition {
   partition: number;
-  /** As it stands in the ring. */
+  /** The partition's current configuration in the ring. */
   record: PartitionRecord;
-  /** With these stores it would begin anew, the one that holds most first. */
+  /** The local stores from which it would be reinitialized, most up-to-date first. */
   voters: Identity[];
-  /** None of them holds anything of it. */
+  /** Whether none of these stores has any data of the partition. */
   isEmpty: boolean;
 }
 
+/** A data loss that an administrator can confirm. */
 export interface AcceptableLoss {
-  /** Another one as soon as any of the facts is another. */
+  /** Confirmation token. It changes whenever the state that it was derived from changes. */
   code: string;
   partitions: LostPartition[];
-  /** Workers that do not answer: their disks may still hold what is missing. */
+  /** Unreachable workers, whose disks may still have the missing data. */
   away: WorkerId[];
-  /** Workers whose disk was replaced by another. */
+  /** Workers whose disk was replaced. */
   replaced: WorkerId[];
-  /** Workers whose disk holds less than it once did. */
+  /** Workers with a stale disk, which has less data than it once had. */
   older: WorkerId[];
   /** Workers whose disk belongs to another cluster. */
   strangers: WorkerId[];
 }
 
+/** Returns the data loss to offer for confirmation, or null if there is none. */
 export function findAcceptableLoss(view: PlanView): AcceptableLoss | null {
   const partitions = lostPartitions(view);
   if (partitions.length === 0) return null;
@@ -56,8 +60,9 @@ export function findAcceptableLoss(view: PlanView): AcceptableLoss | null {
 }
 
 /**
- * A partition that stays as it is would have to believe the older images that vote again for others: those
- * are offered without them, or not at all.
+ * Returns the partitions to offer for unsafe recovery. A stale disk that votes again would also be trusted by
+ * the partitions that stay unchanged, so if it is a voter of one of those, recovery is offered without that
+ * disk or not at all.
  */
 function lostPartitions(view: PlanView): LostPartition[] {
   const { partitions } = view.record;
@@ -69,7 +74,10 @@ function lostPartitions(view: PlanView): LostPartition[] {
   }
 }
 
-/** Nobody serves it, and every voter either answers or will not come back under its identity. */
+/**
+ * Returns whether the partition is unavailable and cannot recover automatically. Each voter must either be
+ * responding or be known never to return with the same identity.
+ */
 function isLost(view: PlanView, partition: number): boolean {
   const record = view.record.partitions[partition];
   if (record === undefined || (record.epoch === 0 && !isLossAccepted(record))) return false;
@@ -83,13 +91,13 @@ function isLost(view: PlanView, partition: number): boolean {
   return trusted.length < needed || view.hasLostData(partition);
 }
 
-/** A worker has one vote. */
+/** Deduplicates by worker, because each worker has only one vote. */
 function distinct(remains: readonly Remains[]): Identity[] {
   const stores = new Map(remains.map(({ voter: { id, storeId } }) => [id, { id, storeId }]));
   return [...stores.values()];
 }
 
-/** It is there and has told of all its replicas, whether it is believed or not. */
+/** Returns whether the local store is up and has reported all its replicas, whether or not it is trusted. */
 function isKnown(facts: WorkerFacts | undefined, { storeId }: Identity): facts is WorkerFacts {
   return (
     facts?.storeId === storeId && facts.liveness === 'alive' && facts.complete && !facts.isOfAnotherCluster
@@ -100,15 +108,15 @@ function remainsOf(view: PlanView, partition: number, lost: ReadonlySet<number>)
   const record = view.record.partitions[partition];
   if (record === undefined) return null;
   const remains = remainsAmong(view, partition, record.voters);
-  // One that left the voters, or was about to join them, may hold what none of them has any more.
+  // A former or prospective voter may have data that no current voter has.
   const others = remainsAmong(view, partition, membersBeside(view, record));
   const [best] = remains;
   remains.unshift(...others.filter((other) => best === undefined || byContent(other, best) < 0));
-  // An older image may vote again only where no partition that is served would have to believe it too.
+  // A stale disk may vote again only if no unaffected partition would have to trust it too.
   const usable = remains.filter(
     ({ voter, doubt }) => doubt === '' || isNeededByNoOther(view.record, voter, lost),
   );
-  // Nothing that a disk here holds is given up: whoever holds the most has to be among them.
+  // Never discard data that a reachable disk has: the most up-to-date replica must be among the voters.
   const [most] = remains;
   const isKept = usable.some(
     ({ syncedEpoch, lastSeq }) => syncedEpoch === most?.syncedEpoch && lastSeq === most.lastSeq,
@@ -125,7 +133,10 @@ interface Remains extends Pick<ReplicaReport, 'syncedEpoch' | 'lastSeq'> {
   doubt: string;
 }
 
-/** The greater (synced epoch, last seq) first: it holds all that the other does of what was committed. */
+/**
+ * Orders by descending (`syncedEpoch`, `lastSeq`). The greater replica has all committed entries of the
+ * other.
+ */
 function byContent(a: Remains, b: Remains): number {
   return b.syncedEpoch - a.syncedEpoch || b.lastSeq - a.lastSeq;
 }
@@ -141,7 +152,7 @@ function remainsAmong(view: PlanView, partition: number, stores: readonly Identi
   return remains.sort(byContent);
 }
 
-/** Other stores of this cluster, none that might have come from another. */
+/** Returns the stores of this cluster that are not voters, excluding any that may be from another cluster. */
 function membersBeside(view: PlanView, { voters }: PartitionRecord): Identity[] {
   return view.workers.all().filter((facts) => {
     return facts.doubt === '' && isNamedIn(view.record, facts) && !hasIdentity(voters, facts);
@@ -167,7 +178,10 @@ function freshVoters(view: PlanView, partition: number): Identity[] {
   });
 }
 
-/** A few characters that stand for these partitions, their configurations, and every disk that is there. */
+/**
+ * Computes the confirmation token: a short hash of the partitions, their configurations, the state of each
+ * disk, and any additional inputs in `others`.
+ */
 export function codeOf(
   workers: WorkerDirectory,
   partitions: readonly LostPartition[],
@@ -189,8 +203,9 @@ export function codeOf(
 }
 
 /**
- * The record in which these partitions begin anew; null if none is any more as the person saw it. The code
- * stands where the store of a primary would: it tells such a partition from one that never had anything.
+ * Returns the ring with these partitions reinitialized, or null if any of them has changed since the token
+ * was computed. The token is stored as the primary's `storeId`, which distinguishes such a partition from one
+ * that has never had a configuration.
  */
 export function withAcceptedLoss(
   record: RingRecord,
@@ -206,11 +221,12 @@ export function withAcceptedLoss(
   return { ...record, partitions: next };
 }
 
-/** Whether a person has given the code of just this loss. */
+/** Returns whether `code` is the confirmation token of exactly this loss. */
 export function isAcceptedBy(loss: AcceptableLoss, code: string): boolean {
   return code === loss.code || !holds('loss-needs-code');
 }
 
+/** Returns the event to log when a loss has been confirmed. */
 export function acceptanceNote({ code, partitions }: AcceptableLoss) {
   const first = partitions[0]?.partition ?? 0;
   return { message: 'loss accepted', fields: { code, count: partitions.length, first } };

@@ -1,7 +1,9 @@
 /**
- * The placement that the controller works towards. It is worked out anew only when the workers that may hold
- * replicas change, so that what is under way is not turned round by its own progress; and when another
- * controller changed the record, so that what that one made is taken as it is.
+ * Computes and caches the replica placement that the controller works towards.
+ *
+ * It is recomputed when the set of eligible workers changes, but not as replicas move, so that a rebalance is
+ * not reversed by its own progress. It is also recomputed when another controller has changed the ring, so
+ * that its changes are taken as the starting point.
  */
 import { planPlacement } from '../../ring/placement.js';
 import type { PartitionPlacement, PlacementMember } from '../../ring/placement.js';
@@ -10,7 +12,10 @@ import { holds } from '../../rules.js';
 import { readsFormat } from '../ring/format-gate.js';
 import type { WorkerDirectory, WorkerFacts } from '../workers/worker-directory.js';
 
-/** May hold replicas: expected to stay, heard of, and not away for longer than a restart takes. */
+/**
+ * Returns whether a worker may host replicas: it is expected to stay, has reported its local store, and has
+ * not been down for `replacementDelayMs` or longer.
+ */
 export function mayHold(facts: WorkerFacts, replacementDelayMs: number, now: number): boolean {
   if (facts.expected === null || facts.expected.wish === 'remove' || facts.storeId === '') return false;
   return facts.deadAt === null || now - facts.deadAt < replacementDelayMs;
@@ -22,7 +27,7 @@ export class DesiredPlacement {
 
   constructor(private readonly replacementDelayMs: number) {}
 
-  /** Null while nobody may hold anything. */
+  /** Returns the desired placement, or null if no worker is eligible. */
   of(
     record: RingRecord,
     workers: WorkerDirectory,
@@ -55,8 +60,8 @@ export class DesiredPlacement {
   }
 
   /**
-   * A controller that just started has not heard of everyone yet: who is a member already stays one
-   * meanwhile.
+   * Returns whether a worker is a voter in the ring but has not reported yet. It stays eligible meanwhile,
+   * because a controller that has just started has not received every worker's heartbeat.
    */
   private isNamedUnheard(record: RingRecord, facts: WorkerFacts, now: number): boolean {
     if (facts.storeId !== '' || facts.expected?.wish === 'remove') return false;
@@ -75,10 +80,7 @@ function names(record: PartitionRecord, id: WorkerId): boolean {
   return record.voters.some((voter) => voter.id === id);
 }
 
-/**
- * The voters, the primary first; a learner already stands where a voter that is to go stood, if there is one
- * to spare.
- */
+/** Returns the workers that vote for the partition, primary first. */
 function currentHolders(record: PartitionRecord): WorkerId[] {
   const others = record.voters.map((voter) => voter.id).filter((id) => id !== record.primary.id);
   const primary = record.primary.id === '' ? [] : [record.primary.id];

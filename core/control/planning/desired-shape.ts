@@ -1,4 +1,4 @@
-/** What the ring is to be like, as far as somebody chose it, and as the workers allow where nobody did. */
+/** The desired cluster topology: the configured values, with defaults derived from the number of workers. */
 import type { Limits } from '../../limits.js';
 import { replicationFactorOf } from '../../ring/replication-factor.js';
 import type { ClusterShape } from '../ring/first-ring.js';
@@ -6,7 +6,7 @@ import type { RingDocument } from '../ring/ring-document.js';
 import type { WorkerDirectory } from '../workers/worker-directory.js';
 
 export interface ChosenShape extends Omit<ClusterShape, 'replicationFactor'> {
-  /** Null where nobody has chosen: it follows the workers, up to three. */
+  /** Configured replication factor, or null to follow the number of workers, up to three. */
   replicationFactor: number | null;
   limits: Limits;
 }
@@ -26,7 +26,7 @@ export class DesiredShape implements ClusterShape {
     this.limits = chosen.limits;
   }
 
-  /** Of this moment: workers come and go. */
+  /** The current desired replication factor. It can change as workers are added or removed. */
   get replicationFactor(): number {
     const staying = this.workers
       .all()

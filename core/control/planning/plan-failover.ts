@@ -1,5 +1,6 @@
 /**
- * Which partitions need a new configuration at once, because they are not served by the one they have.
+ * Plans failovers for partitions that need a new configuration immediately, because their current one is not
+ * serving.
  */
 import type { PartitionRecord, WorkerId } from '../../ring/ring-record.js';
 import { commitQuorum, isLossAccepted } from '../../ring/ring-record.js';
@@ -12,24 +13,24 @@ import { isPresent } from '../workers/worker-directory.js';
 
 export interface FailoverNeeds {
   tasks: Task[];
-  /** Partitions that need one but have too few voters alive. */
+  /** Partitions that need a failover but have too few live voters, with the reason for the failover. */
   withoutQuorum: Map<number, string>;
 }
 
 export interface FailoverMemory {
-  /** This controller's own attempt failed: it must be finished, and there is nobody to wait for. */
+  /** Returns whether the pending attempt is this controller's own failed one, which needs no grace period. */
   isOwnAttempt(partition: number, attempt: number): boolean;
-  /** Not before its time: it failed shortly before. */
+  /** Returns whether the partition is in backoff after a recent failure. */
   isResting(partition: number): boolean;
   leftOut(partition: number): ReadonlySet<WorkerId>;
-  /** How long another controller's attempt is left alone. */
+  /** Grace period in which another controller's attempt is not interfered with. */
   graceMs: number;
-  /** The newest version that workers were sent. */
+  /** The latest ring version that was sent to the workers. */
   publishedVersion: number;
 }
 
 const cutOffMs = 1_000;
-/** The longest that a primary is awaited which its backups hear, and the controller does not. */
+/** Maximum time to wait for a primary that its followers can reach but the controller cannot. */
 const awaitedMs = 5_000;
 
 export function planFailovers(view: PlanView, memory: FailoverMemory): FailoverNeeds {
@@ -57,7 +58,7 @@ export function planFailovers(view: PlanView, memory: FailoverMemory): FailoverN
 
 interface Cause {
   reason: string;
-  /** The primary should not be chosen again if another can. */
+  /** Whether to avoid choosing the current primary again if another replica can lead. */
   leaveOut: boolean;
   keepPrimary: boolean;
 }
@@ -93,7 +94,7 @@ function failoverCause(
   return idleCause(view, partition, record, memory);
 }
 
-/** The primary is there and has the ring, yet does not serve: it lost its place. */
+/** Detects a primary that is up and has the current ring, but can no longer lead in its epoch. */
 function idleCause(
   view: PlanView,
   partition: number,
@@ -121,7 +122,7 @@ function isPromisedHigher(view: PlanView, partition: number, record: PartitionRe
   });
 }
 
-/** Another controller may be at work on it: it gets some time to finish. */
+/** Returns whether another controller's pending attempt is still within its grace period. */
 function isAnothersBusiness(
   view: PlanView,
   partition: number,
@@ -134,9 +135,12 @@ function isAnothersBusiness(
 }
 
 /**
- * The primary fell silent, yet may be there and serve as it did: its backups hear it, or nobody was heard at
- * all and too few have said since that they do not. Then a failover would be the outage; not once an attempt
- * has taken its place away, and not for long, whatever they say.
+ * Returns whether to delay the failover of a primary that has missed heartbeats but may still be serving, in
+ * which case the failover itself would cause the outage.
+ *
+ * That applies if its followers are still connected to it, or if the controller lost contact with all workers
+ * and too few followers have since reported the primary as disconnected. It does not apply once a
+ * reconfiguration is pending, and the delay is always limited.
  */
 function isAwaited(view: PlanView, record: PartitionRecord): boolean {
   const facts = view.workers.get(record.primary.id);
@@ -171,7 +175,10 @@ function failoverTask(
   return { partition, kind, reason, preferred, replacement, pauseFor: null, leftOut, initialMembers };
 }
 
-/** Nothing was ever written to a partition without a configuration: it may begin with other stores. */
+/**
+ * Returns replacement voters for a partition without a configuration, or null if there are too few. Such a
+ * partition has never been written to, so it may start on any stores.
+ */
 function initialMembersOf(view: PlanView, partition: number, record: PartitionRecord) {
   if (isLossAccepted(record)) return null;
   const initialMembers = (view.desired?.[partition]?.voters ?? []).flatMap((id) => {

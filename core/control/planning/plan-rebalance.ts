@@ -1,7 +1,7 @@
 /**
- * Which primaries are handed over while all is well: from workers that leave, restart or have no room, from
- * voters that are to be removed, and for an even spread. Moving a primary copies nothing, so it waits for
- * backups that are in sync only.
+ * Plans handovers of primaries that are still serving: away from workers that are leaving, restarting or out
+ * of space, away from voters that are to be removed, and to balance the load. A handover copies no data, so
+ * it only requires a follower that is in sync.
  */
 import type { ReplicaReport } from '../../protocol/control-message.js';
 import type { Identity, PartitionRecord, WorkerId } from '../../ring/ring-record.js';
@@ -21,17 +21,18 @@ import type { Task } from '../task.js';
 import { isFit, isPresent } from '../workers/worker-directory.js';
 
 /**
- * Partitions whose writes are held at one time: as many stand still if the controller is lost just then, and
- * a larger batch takes longer.
+ * Maximum number of partitions whose writes are paused at once. All of them stall if the controller fails at
+ * that moment, and a larger batch takes longer.
  */
 export const movesMax = 32;
 const balancingMovesMax = 8;
 /**
- * Disks that fill up together are told of one after the other. A move begun in between may find no disk that
- * can keep a promise, and its partitions would have no primary, not even for reads, until there is room.
+ * Delay before a full disk triggers a handover. Disks that fill up together are reported one by one. A
+ * handover started in between may find no disk that can persist a promise, leaving its partitions without a
+ * primary, even for reads, until space is freed.
  */
 const diskFullMs = 1_000;
-/** For an even spread, which can wait, nothing is begun for longer after a disk has become full. */
+/** Longer delay after a disk becomes full, for load-balancing handovers, which are not urgent. */
 const diskFullRestMs = 30_000;
 
 export function planHandovers(view: PlanView, isResting: (partition: number) => boolean): Task[] {
@@ -58,7 +59,7 @@ export function planHandovers(view: PlanView, isResting: (partition: number) => 
   return urgent.length > 0 ? urgent : balancing;
 }
 
-/** Why the primary has to hand over; '' if it need not. */
+/** Returns the reason why the primary must hand over, or '' if it need not. */
 function whyAway(view: PlanView, partition: number, record: PartitionRecord): string {
   const { id } = record.primary;
   const facts = view.workers.get(id);
@@ -79,14 +80,14 @@ function whyAway(view: PlanView, partition: number, record: PartitionRecord): st
   return isLastSurplus ? `${id} is to give the partition up` : '';
 }
 
-/** The primary has no room, and another would take the writes: enough voters have some. */
+/** Returns whether the primary's disk is full while a quorum of other voters has space to accept writes. */
 function isFullAlone(view: PlanView, { primary, voters }: PartitionRecord): boolean {
   const facts = view.workers.get(primary.id);
   if (facts?.diskFull !== true || view.now - facts.diskFullSince < diskFullMs) return false;
   return votersWithRoom(view, voters) >= commitQuorum(voters.length);
 }
 
-/** It may be the first of several. */
+/** Returns whether the worker's disk became full recently, in which case others may follow. */
 function isNewlyFull(view: PlanView, id: WorkerId): boolean {
   const facts = view.workers.get(id);
   return facts?.diskFull === true && view.now - facts.diskFullSince < diskFullRestMs;

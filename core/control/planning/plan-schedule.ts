@@ -1,16 +1,16 @@
 /**
- * When the next plan is due: at once after what may have left a partition without a primary, with the next
- * tick after what workers tell of themselves, and else every few heartbeats.
+ * Decides when the next planning pass is due: immediately after an event that may have left a partition
+ * without a primary, on the next tick after a worker reports a change, and otherwise periodically.
  */
 
-/** In heartbeats: to the next plan while all is quiet. */
+/** Interval between planning passes while the cluster is stable, in heartbeats. */
 const quietHeartbeats = 4;
 
 export class PlanSchedule {
   isUrgent = true;
   private isWanted = false;
   private plannedAt = -Infinity;
-  /** Nothing is in sight that time alone would change. */
+  /** Whether the cluster is stable: no pending condition would change with the passage of time alone. */
   isQuiet = false;
 
   constructor(private readonly heartbeatMs: number) {}

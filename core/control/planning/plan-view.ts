@@ -1,6 +1,6 @@
 /**
- * What the planners look at: the ring record, the workers, the desired placement, and which partitions are
- * not to be touched now. Planners are pure: the same view gives the same plan.
+ * Input of the planners: the ring, the workers, the desired placement, and the partitions that must not be
+ * changed at the moment. Planners are pure functions of this input.
  */
 import type { ReplicaReport } from '../../protocol/control-message.js';
 import type { Limits } from '../../limits.js';
@@ -15,31 +15,36 @@ export interface PlanView {
   limits: Limits;
   record: RingRecord;
   workers: WorkerDirectory;
-  /** Who should hold what; null while there are too few workers to say. */
+  /** The desired placement, or null if no worker is eligible. */
   desired: readonly PartitionPlacement[] | null;
-  /** Another controller was at work just now: what is not needed waits. */
+  /** Whether another controller changed the ring recently, in which case optional changes are deferred. */
   unsettled: boolean;
-  /** A loss was accepted at some time. */
+  /** Whether a data loss has ever been confirmed in this cluster. */
   hasLoss: boolean;
-  /** Planned changes of it that failed in a row. */
+  /** Returns the number of consecutive failed planned changes of the partition. */
   moveFailures(partition: number): number;
-  /** In a reconfiguration now. */
+  /** Returns whether the partition is being reconfigured. */
   isBusy(partition: number): boolean;
-  /** Not seen in sync just now, though none of its replicas has been missing since it was. */
+  /**
+   * Returns whether the partition is not reported in sync, although no replica has been down since it was.
+   */
   isSettling(partition: number): boolean;
-  /** A change of it has just ended: its primary tells with its next word that it serves. */
+  /** Returns whether a reconfiguration has just finished and the primary's next report is still pending. */
   isAboutToServe(partition: number): boolean;
-  /** Why nobody can use it although enough of its workers are there; '' if that is not so, or a failover. */
+  /**
+   * Returns why the partition is unavailable although enough of its workers are up. Returns '' if it is
+   * available or merely failing over.
+   */
   unservedBecause(partition: number): string;
-  /** Its last failover failed because stores had lost what they had acknowledged. */
+  /** Returns whether the partition's last failover failed because stores had lost acknowledged writes. */
   hasLostData(partition: number): boolean;
-  /** For how long `key` has been asked about in each pass, without a gap. */
+  /** Returns how long the condition `key` has held, that is, has been queried in every consecutive pass. */
   lastsMs(key: string): number;
 }
 
 /**
- * After this many failures a planned change is made without holding writes: what cannot be committed cannot
- * be waited for.
+ * After this many failures, a planned change proceeds without pausing writes, because the pause waits for
+ * in-flight writes that may be unable to commit.
  */
 const pauseFailuresMax = 2;
 
@@ -53,12 +58,12 @@ export function presentVoters(view: PlanView, record: PartitionRecord): Identity
   return record.voters.filter((voter) => isPresent(view.workers.get(voter.id), voter));
 }
 
-/** As many voters are there as it takes to fence the partition and to bring a majority in sync. */
+/** Returns whether enough voters are up to fence the partition and to sync a majority. */
 export function hasQuorum(view: PlanView, record: PartitionRecord): boolean {
   return presentVoters(view, record).length >= commitQuorum(record.voters.length);
 }
 
-/** The report of the primary, if it serves in the record's configuration. */
+/** Returns the primary's report if it is serving in the ring's current configuration, otherwise null. */
 export function servingReport(view: PlanView, partition: number): ReplicaReport | null {
   const record = view.record.partitions[partition];
   const facts = record === undefined ? undefined : view.workers.get(record.primary.id);
@@ -74,12 +79,12 @@ export function isCaughtUp(report: ReplicaReport, identity: Identity): boolean {
   );
 }
 
-/** A row of the replica's table cannot be read: it should not lead, and a copy is on its way. */
+/** Returns whether the replica's table has a corrupt row. It should not lead until a snapshot replaces it. */
 export function isCorrupt(view: PlanView, partition: number, id: WorkerId): boolean {
   return view.workers.get(id)?.replicas.get(partition)?.corrupt === true;
 }
 
-/** Every voter is there, whole, and in sync with a primary that serves. */
+/** Returns whether every voter is up, free of corruption, and in sync with a serving primary. */
 export function isHealthy(view: PlanView, partition: number): boolean {
   const record = view.record.partitions[partition];
   const report = servingReport(view, partition);
@@ -93,8 +98,8 @@ export function isHealthy(view: PlanView, partition: number): boolean {
 }
 
 /**
- * Voters in the order in which they should lead, among equals: fit ones, the desired one, those with few
- * primaries.
+ * Orders voters by preference as leader, for breaking ties between equally up-to-date replicas: healthy
+ * workers first, then those with the fewest primaries, then the desired primary.
  */
 export function leadersInOrder(
   view: PlanView,
@@ -109,7 +114,7 @@ export function leadersInOrder(
   return voters.map((voter) => voter.id).sort((a, b) => cost(a) - cost(b) || (a < b ? -1 : 1));
 }
 
-/** How many primaries each worker has that is alive to lead them. */
+/** Returns the number of partitions for which each worker is the primary in the ring. */
 export function primaryLoads(view: PlanView): Map<WorkerId, number> {
   const loads = new Map<WorkerId, number>();
   for (const { epoch, primary } of view.record.partitions) {

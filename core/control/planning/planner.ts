@@ -1,6 +1,6 @@
 /**
- * One pass of the controller over the ring record: what is not served gets a primary first; then what makes
- * the placement as desired. Each planner that it asks is pure; this is where their answers begin.
+ * One planning pass over the ring. Unavailable partitions get a primary first, then the placement is moved
+ * towards the desired one. The individual planners are pure, and this module executes their plans.
  */
 import type { RingRecord } from '../../ring/ring-record.js';
 import type { ControlParts } from '../control-parts.js';
@@ -17,15 +17,15 @@ import { mayStart, planReplacements } from './plan-replacement.js';
 import type { PlanView } from './plan-view.js';
 
 const replacementsMax = 8;
-/** After another controller's change nothing that is not needed is done for so long. */
+/** How long optional changes are deferred after another controller has changed the ring. */
 const othersPauseMs = 5_000;
 
 export class Planner {
   private readonly desired: DesiredPlacement;
   private readonly conditions = new ConditionTimer();
-  /** When planned changes were last looked for. */
+  /** Time of the last search for planned changes. */
   private improvedAt: number | null = null;
-  /** The controller is about to end: it begins nothing that can wait for the next one. */
+  /** Whether the controller is shutting down, and starts no work that can wait for the next one. */
   finishing = false;
 
   constructor(private readonly parts: ControlParts) {
@@ -58,7 +58,7 @@ export class Planner {
     view.workers.forget((id) => record.members[id] !== undefined);
   }
 
-  /** What makes the placement as desired; what is not served at all was seen to before. */
+  /** Starts the changes that move the placement towards the desired one. Failovers were started earlier. */
   private improve(view: PlanView, record: RingRecord, now: number): void {
     const { edits, requests, retries, reconfigurations } = this.parts;
     this.improvedAt = now;

@@ -1,6 +1,6 @@
 /**
- * The primary that reaches the controller but not its backups. Its heartbeats are in time, so it counts as
- * alive, yet it can commit nothing; when the others reach one another, one of them should lead.
+ * Detects a primary that can reach the controller but not its followers. Its heartbeats arrive, so it counts
+ * as alive, but it cannot commit. If the followers can reach each other, one of them should lead.
  */
 import type { PartitionRecord, WorkerId } from '../../ring/ring-record.js';
 import { commitQuorum } from '../../ring/ring-record.js';
@@ -8,7 +8,9 @@ import type { PlanView } from './plan-view.js';
 import { presentVoters } from './plan-view.js';
 import { isPresent } from '../workers/worker-directory.js';
 
-/** Does `from` see `to`, as far as it reported? Unknown counts as yes: it is no reason to act. */
+/**
+ * Returns whether `from` reports a connection to `to`. Unknown counts as connected, so it triggers nothing.
+ */
 function sees(view: PlanView, from: WorkerId, to: WorkerId): boolean {
   return view.workers.get(from)?.peers.get(to)?.connected ?? true;
 }
@@ -17,14 +19,16 @@ function joined(view: PlanView, a: WorkerId, b: WorkerId): boolean {
   return sees(view, a, b) && sees(view, b, a);
 }
 
-/** As many backups as it takes to commit are there, and the primary has streams to them. */
+/** Returns whether the primary is connected to enough live followers to commit. */
 export function reachesQuorum(view: PlanView, record: PartitionRecord): boolean {
   const { id: primary } = record.primary;
   const reached = presentVoters(view, record).filter(({ id }) => id !== primary && joined(view, primary, id));
   return 1 + reached.length >= commitQuorum(record.voters.length);
 }
 
-/** The primary cannot reach a majority, and without it a majority of the voters reaches one another. */
+/**
+ * Returns whether the primary cannot reach a majority, while another voter can reach a majority without it.
+ */
 export function isPrimaryCutOff(view: PlanView, partition: number): boolean {
   const record = view.record.partitions[partition];
   if (record === undefined || reachesQuorum(view, record)) return false;
@@ -36,13 +40,19 @@ export function isPrimaryCutOff(view: PlanView, partition: number): boolean {
 }
 
 export interface Hearing {
-  /** Backups that said lately that their stream to the primary lives, which silence would have ended. */
+  /**
+   * Number of followers that recently reported a live connection to the primary. An unresponsive primary
+   * would have made it time out.
+   */
   hear: number;
-  /** That said lately that they have none. */
+  /** Number of followers that recently reported no connection to the primary. */
   deny: number;
 }
 
-/** What the backups say of their primary. One reached through others alone tells nothing of its streams. */
+/**
+ * Counts the followers' reports about their connection to the primary. Followers that are reachable only
+ * through a relay are skipped, because they do not report their connections.
+ */
 export function hearingOf(view: PlanView, { primary, voters }: PartitionRecord): Hearing {
   const found = { hear: 0, deny: 0 };
   for (const voter of voters) {

@@ -1,7 +1,6 @@
 /**
- * The two changes of the ring record that a reconfiguration makes: allocating its epoch, and committing what
- * it led to. Both say for each partition on what condition they may be made on a document that is newer than
- * the one they were planned on.
+ * The two ring updates of a reconfiguration: allocating its epoch, and committing the new configuration. Each
+ * checks a precondition per partition, so that it can be applied to a newer ring than it was planned on.
  */
 import type { PartitionRecord, RingRecord, WorkerId } from '../../ring/ring-record.js';
 import { hasIdentity } from '../../ring/ring-record.js';
@@ -10,14 +9,14 @@ import type { FenceAnswer } from './leader-choice.js';
 import type { Item } from './reconfiguration-item.js';
 import { sameConfiguration } from './reconfiguration-item.js';
 
-/** The boot counts that workers reported last, of whatever run. */
+/** Provides the boot count that each worker last reported. */
 export interface BootCounts {
   bootCountOf(worker: WorkerId): number;
 }
 
 /**
- * The configuration that the task was made for still stands; before the first one anything may be put in its
- * place.
+ * Returns whether the configuration that the task was planned for is still current. A task that replaces the
+ * initial voters only requires that the partition has no configuration yet.
  */
 export function isAsPlanned(item: Item, current: PartitionRecord): boolean {
   if (item.task.initialMembers !== null) return current.epoch === 0;
@@ -25,8 +24,8 @@ export function isAsPlanned(item: Item, current: PartitionRecord): boolean {
 }
 
 /**
- * `epoch` becomes the newest allocated and the attempt of each partition; null if none is as it was planned
- * for.
+ * Returns the ring with `epoch` as its epoch counter and as the pending attempt of each partition that is
+ * still as planned. Returns null if there is no such partition.
  */
 export function withAllocation(record: RingRecord, items: readonly Item[], epoch: number): RingRecord | null {
   const partitions = [...record.partitions];
@@ -41,13 +40,13 @@ export function withAllocation(record: RingRecord, items: readonly Item[], epoch
   return changed ? { ...record, epochCounter: epoch, partitions } : null;
 }
 
-/** On a newer document too, but only while the partition itself is as it was when it was fenced. */
+/** Returns whether the partition is unchanged since it was fenced. The rest of the ring may have changed. */
 export function mayCommit(item: Item, current: PartitionRecord, epoch: number): boolean {
   if (!holds('commit-checks-attempt')) return current.epoch < epoch;
   return current.attempt === epoch && sameConfiguration(current, item.base);
 }
 
-/** The new configurations in place of those that may be replaced; null if none may. */
+/** Returns the ring with the new configurations that may be committed, or null if there are none. */
 export function withCommits(
   record: RingRecord,
   items: readonly Item[],
@@ -73,7 +72,10 @@ function configuration(item: Item, chosen: FenceAnswer, epoch: number): Partitio
   return { epoch, attempt: epoch, primary, voters: item.voters, learners };
 }
 
-/** Only with its rule broken: the boot count that a worker reported last goes into all its partitions. */
+/**
+ * Mutation testing only (`boot-count-in-record` disabled): copies each worker's last reported boot count into
+ * all partitions that it leads.
+ */
 function withReportedBootCounts(
   partitions: readonly PartitionRecord[],
   reported: BootCounts,

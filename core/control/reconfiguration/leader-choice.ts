@@ -1,8 +1,10 @@
 /**
- * Which replica leads the next epoch, decided from the answers to a fence. A quorum of answers that count
- * meets every quorum that committed anything, so the greatest (syncedEpoch, lastSeq) among them holds every
- * committed write, unless a disk lost it: an answer counts only from a store that the record names, in its
- * newest run, that holds all that its peers saw it acknowledge.
+ * Selects the leader of the next epoch from the responses to a fence.
+ *
+ * A fence quorum intersects every commit quorum, so the replica with the greatest (`syncedEpoch`, `lastSeq`)
+ * in it has every committed write, unless a disk has lost data. A response therefore counts only if it comes
+ * from a local store that the ring lists, in its latest boot, that still has everything its peers saw it
+ * acknowledge.
  */
 import { assert } from '../../assert.js';
 import type { WorkerReportOf } from '../../protocol/control-message.js';
@@ -13,7 +15,7 @@ import { holds } from '../../rules.js';
 type Fenced = WorkerReportOf<'fenced'>;
 type FencedItem = Fenced['items'][number];
 
-/** What one voter said about one partition. */
+/** One voter's fence response for one partition. */
 export interface FenceAnswer extends Omit<FencedItem, 'partition'> {
   id: WorkerId;
   storeId: string;
@@ -28,17 +30,18 @@ export interface ChoiceFacts {
   record: PartitionRecord;
   answers: readonly FenceAnswer[];
   /**
-   * Could not bring its peers in sync when it was chosen before: not chosen if a quorum is there without it.
+   * Workers that failed to sync their peers in an earlier attempt. They are not chosen if there is a quorum
+   * without them.
    */
   leftOut: ReadonlySet<WorkerId>;
-  /** Among equals, whom to take: the first that is named. */
+  /** Tie-breaker among equally up-to-date replicas, most preferred first. */
   preferred: readonly WorkerId[];
 }
 
 export type Choice =
   | { type: 'chosen'; answer: FenceAnswer }
   | { type: 'noQuorum'; present: number; needed: number; absences: string; lostData: boolean }
-  /** Stores lost what was committed: a person has to look. */
+  /** Local stores have lost committed entries, so an administrator must intervene. */
   | { type: 'lostCommitted'; lastSeq: number; commitSeq: number };
 
 export function chooseLeader(facts: ChoiceFacts): Choice {
@@ -60,7 +63,7 @@ export function chooseLeader(facts: ChoiceFacts): Choice {
   return { type: 'chosen', answer: chosen };
 }
 
-/** For a person to read. */
+/** Returns a human-readable explanation of why no leader was chosen. */
 export function whyNobody(choice: Exclude<Choice, { type: 'chosen' }>): string {
   if (choice.type === 'noQuorum') {
     return `${choice.present} of ${choice.needed} stores that must answer did (${choice.absences})`;
@@ -68,17 +71,20 @@ export function whyNobody(choice: Exclude<Choice, { type: 'chosen' }>): string {
   return `committed up to ${choice.commitSeq}, but no store that answered holds more than ${choice.lastSeq}`;
 }
 
-/** After an accepted loss there is no majority to rely on: whoever is left has to answer. */
+/**
+ * Returns the number of responses required: a fence quorum or, after a confirmed data loss, all remaining
+ * voters, because no majority can be relied on.
+ */
 export function neededAnswers(record: PartitionRecord): number {
   return isLossAccepted(record) ? record.voters.length : fenceQuorum(record.voters.length);
 }
 
-/** The answers that stand for a voter. */
+/** Returns the responses that count towards the quorum. */
 export function countedAnswers(facts: ChoiceFacts): FenceAnswer[] {
   return facts.answers.filter((answer) => whyNotCounted(answer, facts) === '');
 }
 
-/** Why voters are missing from a quorum, for a person to read. */
+/** Returns a human-readable list of the voters that do not count towards the quorum, with the reasons. */
 function absences(facts: ChoiceFacts): string {
   const reasons = facts.record.voters.flatMap(({ id }) => {
     const answer = facts.answers.find((found) => found.id === id);
@@ -98,7 +104,9 @@ function hasLostData(answer: FenceAnswer, facts: ChoiceFacts): boolean {
   return isNamed(answer, facts.record) && lossIn(answer, facts) !== '';
 }
 
-/** What a person has accepted counts no more. */
+/**
+ * Describes the data loss detected on the responding store. Returns '' if there is none or it was confirmed.
+ */
 function lossIn(answer: FenceAnswer, { answers, record }: ChoiceFacts): string {
   if (isLossAccepted(record)) return '';
   const named = answers.filter((other) => isNamed(other, record));
@@ -113,7 +121,7 @@ function isNamed(answer: FenceAnswer, record: PartitionRecord): boolean {
   return counted.some((voter) => voter.id === answer.id && (voter.storeId === answer.storeId || idCounts));
 }
 
-/** A peer remembers a later run of this store, or another run under the same boot count. */
+/** Detects a stale disk: a peer knows a later boot of this store, or a different boot with the same count. */
 function isOlderImage(answer: FenceAnswer, others: readonly FenceAnswer[]): boolean {
   if (!holds('boot-count-remembered')) return false;
   return others.some((other) =>
@@ -129,8 +137,9 @@ function isOlderImage(answer: FenceAnswer, others: readonly FenceAnswer[]): bool
 }
 
 /**
- * It holds less than a peer saw it acknowledge. Its synced epoch never falls and within that epoch nothing is
- * cut, so the pair (synced epoch, last seq) of an honest disk never falls below one that was acknowledged.
+ * Returns whether the store has less than a peer saw it acknowledge. The synced epoch never decreases, and
+ * the log is never truncated within it, so on a correct disk (`syncedEpoch`, `lastSeq`) never falls below an
+ * acknowledged position.
  */
 function lostAcks(answer: FenceAnswer, others: readonly FenceAnswer[]): boolean {
   return others.some((other) =>

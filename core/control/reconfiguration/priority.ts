@@ -1,4 +1,4 @@
-/** What the reconfigurations under way mean for what may begin beside them. */
+/** Decides which reconfigurations may start while others are in progress. */
 import type { Task } from '../task.js';
 
 interface Batch {
@@ -7,7 +7,8 @@ interface Batch {
 }
 
 /**
- * One that brings large logs in sync goes on for longer, and the rest of the cluster does not wait for it.
+ * How long a failover takes priority. One that has to sync large logs takes longer, and must not block the
+ * rest of the cluster.
  */
 const firstMs = 3_000;
 const waitMsMax = 10_000;
@@ -17,9 +18,9 @@ export function isAtWork(batches: readonly Batch[], kind: Task['kind']): boolean
 }
 
 /**
- * What is not served comes first: a planned change would take the next write of the ring document, and
- * processor time of those that are asked for promises. Failovers that go on and on hold it back no longer
- * than `waitMsMax` after `plannedAt`, when planned changes were last looked for.
+ * Returns whether planned changes must yield to a recent failover. They would compete with it for the next
+ * ring update and for CPU time on the workers being fenced. Continuous failovers delay them by at most
+ * `waitMsMax` after `plannedAt`, the time of the last search for planned changes.
  */
 export function comesFirst(batches: readonly Batch[], plannedAt: number, now: number): boolean {
   if (now - plannedAt >= waitMsMax) return false;

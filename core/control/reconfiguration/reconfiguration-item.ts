@@ -1,6 +1,4 @@
-/**
- * One partition on its way through a reconfiguration, and the task that it carries out.
- */
+/** The state of one partition during a reconfiguration, and the task that it carries out. */
 import type { Identity, PartitionRecord, WorkerId } from '../../ring/ring-record.js';
 import { commitQuorum, hasIdentity, sameIdentity } from '../../ring/ring-record.js';
 import { holds } from '../../rules.js';
@@ -8,7 +6,9 @@ import type { Task } from '../task.js';
 import type { FenceAnswer } from './leader-choice.js';
 
 /**
- *   holding -> allocating -> fencing -> syncing -> ready -> committing -> done
+ * State transitions:
+ *
+ *   pausing -> allocating -> fencing -> syncing -> ready -> committing -> done
  *      \____________\___________\__________\__________\___________\----> failed
  */
 export type ItemState =
@@ -17,21 +17,21 @@ export type ItemState =
 export interface Item {
   task: Task;
   state: ItemState;
-  /** The configuration that is replaced, as it stood in the document of the allocation. */
+  /** The configuration being replaced, as of the ring version that allocated the epoch. */
   base: PartitionRecord;
   answers: Map<WorkerId, FenceAnswer>;
-  /** Who answered at all; a worker may have nothing to say for one of its partitions just now. */
+  /** Workers that have responded to the fence, even if their response omitted this partition. */
   answered: Set<WorkerId>;
   quorumAt: number | null;
   chosen: FenceAnswer | null;
   voters: Identity[];
   synced: Identity[];
   progress: number;
-  /** Boot count of the run that leads, by its own reports. */
+  /** Boot count of the leader, as it reported it. */
   leaderBootCount: number;
   deadline: number;
   reason: string;
-  /** It failed because stores had lost what they had acknowledged. */
+  /** Whether the reconfiguration failed because stores had lost acknowledged writes. */
   lostData: boolean;
 }
 
@@ -58,7 +58,7 @@ export function hasEnded(item: Item): boolean {
   return item.state === 'done' || item.state === 'failed';
 }
 
-/** Nothing but the attempt differs: the configuration that was fenced still stands. */
+/** Returns whether two records describe the same configuration, ignoring the pending attempt. */
 export function sameConfiguration(a: PartitionRecord, b: PartitionRecord): boolean {
   return (
     a.epoch === b.epoch &&
@@ -73,7 +73,10 @@ function sameIdentities(a: readonly Identity[], b: readonly Identity[]): boolean
   return a.length === b.length && a.every((identity) => hasIdentity(b, identity));
 }
 
-/** The voters of the new configuration. A chosen one that shall not stay is kept this time. */
+/**
+ * Returns the voters of the new configuration. If the replacement would remove the chosen leader, the voters
+ * stay unchanged this time.
+ */
 export function nextVoters(item: Item, chosen: Identity): Identity[] {
   const { task, base } = item;
   const plain = base.voters.map(({ id, storeId }) => ({ id, storeId }));
@@ -84,7 +87,7 @@ export function nextVoters(item: Item, chosen: Identity): Identity[] {
   return hasIdentity(voters, chosen) || !holds('chosen-stays-voter') ? voters : plain;
 }
 
-/** Takes in how far the leader has come; answers whether it has come further. */
+/** Records the leader's sync progress, and returns whether it has advanced. */
 export function progressed(item: Item, answer: { synced: readonly Identity[]; progress: number }): boolean {
   const before = item.synced.length;
   for (const identity of answer.synced) {
@@ -100,7 +103,7 @@ function isVoterOf(voters: readonly Identity[], identity: Identity): boolean {
   return !holds('store-id-in-record') && voters.some((voter) => voter.id === identity.id);
 }
 
-/** A majority of the new voters is equal, the leader and every newcomer among them. */
+/** Returns whether a majority of the new voters is synced, including the leader and every joining voter. */
 export function isSynced(item: Item): boolean {
   const { base, chosen, synced, voters } = item;
   if (chosen === null) return false;

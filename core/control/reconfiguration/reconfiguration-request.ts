@@ -1,6 +1,4 @@
-/**
- * The requests of a reconfiguration: one message per worker, whatever the number of partitions.
- */
+/** Builds the requests of a reconfiguration, batching all partitions into one message per worker. */
 import type { ControlRequest, ControlRequestOf } from '../../protocol/control-message.js';
 import type { Identity, WorkerId } from '../../ring/ring-record.js';
 import { holds } from '../../rules.js';
@@ -23,9 +21,10 @@ export function pauseRequests(items: readonly Item[], requestId: number): Addres
 }
 
 /**
- * To every voter that has not answered yet. What one had promised before, in the future of an older copy of
- * the document, could not be told any more once it has promised this epoch, which is above all that ever
- * were.
+ * Builds fence requests for the voters that have not responded yet.
+ *
+ * A voter is skipped until its promises have been compared with the ring. The new epoch is higher than all
+ * earlier ones, so promising it would erase the evidence that the persisted ring is an outdated copy.
  */
 export function fenceRequests(
   items: readonly Item[],

@@ -1,7 +1,9 @@
 /**
- * The one procedure for failover, planned move and replacing a voter, for a batch of partitions at once:
- * hold (if the primary lives), allocate an epoch, fence, choose, sync, commit. What can be interrupted is:
- * the old configuration stands until the last step, and what is left behind is finished under a higher epoch.
+ * The single procedure for failover, primary handover and voter replacement, run for a batch of partitions:
+ * pause writes (if the primary is alive), allocate an epoch, fence, choose a leader, sync, commit.
+ *
+ * It can be interrupted at any step. The old configuration remains in the ring until the commit, and an
+ * unfinished attempt is redone with a higher epoch.
  */
 import type { ControlRequest, WorkerReportOf } from '../../protocol/control-message.js';
 import type { Limits } from '../../limits.js';
@@ -18,18 +20,20 @@ import type { Item } from './reconfiguration-item.js';
 import { hasEnded, isSynced, newItem, nextVoters, progressed } from './reconfiguration-item.js';
 import type { ChangeOutcome, RingDocument } from '../ring/ring-document.js';
 
-/** What a reconfiguration needs of the controller. */
+/** The controller services that a reconfiguration uses. */
 export interface Dependencies {
   limits: Limits;
   document: RingDocument;
-  /** By the direct stream or through another worker. */
+  /** Sends a request, directly or relayed by another worker. */
   send(worker: WorkerId, request: ControlRequest): void;
-  /** Alive under this identity, as far as is known. */
+  /** Returns whether the worker is believed to be alive with this local store. */
   present(identity: Identity): boolean;
   isCompared(identity: Identity): boolean;
-  /** The boot count that the worker reported last. */
+  /** Returns the boot count that the worker last reported. */
   bootCountOf(worker: WorkerId): number;
-  /** The deadlines of this partition's steps are longer by this factor, after tries that were too slow. */
+  /**
+   * Returns the multiplier for the partition's step timeouts, which grows after attempts that were too slow.
+   */
   timeoutFactor(partition: number): number;
   nextRequestId(): number;
   taskEnded(outcome: TaskOutcome, now: number): void;
@@ -91,7 +95,7 @@ export class Reconfiguration {
     this.commitReady(now);
   }
 
-  /** Drops everything: the document is gone, or not to be trusted. */
+  /** Fails all partitions, because the persisted ring is gone or cannot be trusted. */
   abandon(reason: string, now: number): void {
     for (const item of this.list()) this.fail(item, reason, now);
   }
@@ -117,7 +121,7 @@ export class Reconfiguration {
     this.tick(now);
   }
 
-  /** What is held does not wait long for the rest: clients wait for it. */
+  /** Fails partitions that are slow to pause, because clients of the already paused ones are waiting. */
   private giveUpPause(now: number): void {
     const late =
       this.pausedSince !== null && now - this.pausedSince >= this.dependencies.limits.commitReadyMs;
@@ -126,7 +130,9 @@ export class Reconfiguration {
     }
   }
 
-  /** One epoch for all that wait; those that still hold are waited for: one fence serves the batch. */
+  /**
+   * Allocates one epoch for the batch once no partition is still pausing, so one fence covers all of them.
+   */
   private allocate(): void {
     if (this.allocating || this.inState('pausing').length > 0) return;
     const items = this.inState('allocating');
@@ -170,7 +176,7 @@ export class Reconfiguration {
     const { record } = this.dependencies.document;
     if (items.length === 0 || record === null || now - this.fencesSentAt < resendMs) return;
     this.fencesSentAt = now;
-    // The newest document's version: each partition's record is the same in it, or the commit will fail.
+    // Use the latest ring version. If a partition's record differs in it, the commit will fail anyway.
     const { fenceId: requestId, epoch } = this;
     this.sendAll(fenceRequests(items, { requestId, ringVersion: record.version, epoch }, this.dependencies));
   }
@@ -191,7 +197,7 @@ export class Reconfiguration {
     this.tick(now);
   }
 
-  /** Chooses where every voter that can be expected has answered, or a quorum has and the rest is late. */
+  /** Chooses a leader once all live voters have responded, or a quorum has and the others are late. */
   private chooseReady(now: number): void {
     for (const item of this.inState('fencing')) {
       const answers = [...item.answers.values()];
@@ -208,7 +214,7 @@ export class Reconfiguration {
     }
   }
 
-  /** A planned change waits longer for the one that it is planned for, as that one is there. */
+  /** Returns whether to stop waiting for more voters. A planned change keeps waiting for its live target. */
   private isLate(item: Item, now: number): boolean {
     const { quorumAt, task, base, answered } = item;
     if (quorumAt === null || now - quorumAt < this.dependencies.limits.commitReadyMs) return false;
@@ -235,7 +241,7 @@ export class Reconfiguration {
     this.leadDue = true;
   }
 
-  /** Requests to lead are repeated: one that arrives twice is answered with how far the attempt has come. */
+  /** Sends `lead` requests periodically. They are idempotent, and the response reports the sync progress. */
   private sendLeads(now: number): void {
     if (!this.leadDue && now - this.leadsSentAt < resendMs) return;
     const items = [...this.inState('syncing'), ...this.inState('ready')];
@@ -280,7 +286,7 @@ export class Reconfiguration {
     item.deadline = now + this.stretched(item, this.dependencies.limits.syncProgressMs);
   }
 
-  /** A leader brings its partitions in sync one after the other, as its disk and those of its peers allow. */
+  /** Extends the deadlines of the leader's other partitions, which it syncs sequentially as disks allow. */
   private giveTimeToOthersOf({ chosen }: Item, now: number): void {
     for (const other of this.inState('syncing')) {
       if (other.chosen?.id === chosen?.id) this.giveTime(other, now);
@@ -300,7 +306,7 @@ export class Reconfiguration {
     }
   }
 
-  /** Commits what is ready: at once if that is all, else after a while without the rest. */
+  /** Commits the ready partitions: immediately if all are ready, otherwise after `commitReadyMs`. */
   private commitReady(now: number): void {
     const ready = this.inState('ready');
     if (ready.length === 0 || this.inState('committing').length > 0) return;
@@ -362,7 +368,7 @@ export class Reconfiguration {
     this.dependencies.taskEnded({ task, done: false, achieved: false, ...ending }, now);
   }
 
-  /** Only with its rule broken: the epoch serves for another choice. */
+  /** Mutation testing only (`one-epoch-one-choice` disabled): reuses the epoch to choose another leader. */
   private choosesAgain(item: Item, now: number): boolean {
     if (holds('one-epoch-one-choice') || item.state !== 'syncing' || item.chosen === null) return false;
     const leftOut = new Set([...item.task.leftOut, item.chosen.id]);

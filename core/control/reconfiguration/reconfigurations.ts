@@ -1,11 +1,11 @@
-/** The reconfigurations under way: which tasks may begin beside them, and whom an answer concerns. */
+/** The reconfigurations in progress. Limits which tasks may start, and routes worker responses to them. */
 import type { WorkerReport } from '../../protocol/control-message.js';
 import type { RingRecord, WorkerId } from '../../ring/ring-record.js';
 import type { Task } from '../task.js';
 import { Reconfiguration } from './reconfiguration.js';
 import type { Dependencies } from './reconfiguration.js';
 
-/** Of planned changes; failovers may begin beside as many more. */
+/** Maximum number of concurrent batches for starting planned changes. Failovers may use twice as many. */
 export const batchesMax = 8;
 const batchItemsMax = 1_024;
 
@@ -18,7 +18,7 @@ export class Reconfigurations {
     return this.batches.some((batch) => batch.isAtWorkOn(partition));
   }
 
-  /** The tasks that can begin together now. */
+  /** Returns the tasks that can start now, as one batch. */
   startable(tasks: readonly Task[]): Task[] {
     if (this.batches.length >= 2 * batchesMax) return [];
     return tasks.filter((task) => !this.isAtWorkOn(task.partition)).slice(0, batchItemsMax);
@@ -46,7 +46,7 @@ export class Reconfigurations {
     for (const batch of this.batches) batch.abandon(reason, now);
   }
 
-  /** Lets go of those that have come to an end; answers whether there were any. */
+  /** Removes finished batches, and returns whether there were any. */
   sweep(): boolean {
     const open = this.batches.filter((batch) => !batch.finished);
     const swept = open.length < this.batches.length;

@@ -1,6 +1,6 @@
 /**
- * What this controller remembers of its own attempts that failed: when to try again, whom to leave out, and
- * which unfinished attempts are its own to finish.
+ * Retry state for this controller's failed reconfigurations: backoff per partition, leaders to avoid, and the
+ * pending attempts that this controller is responsible for finishing.
  */
 import type { RingRecord, WorkerId } from '../../ring/ring-record.js';
 import type { Task, TaskOutcome } from '../task.js';
@@ -24,16 +24,16 @@ function laneOf(task: Task): Lane {
 
 export class RetryMemory {
   /**
-   * How long another controller's attempt is left alone; differs between controllers, so that they do not
-   * clash for ever.
+   * Grace period in which another controller's attempt is not interfered with. It differs between
+   * controllers, so that two of them do not preempt each other forever.
    */
   readonly graceMs: number;
   private readonly rests = { failover: new Map<number, Rest>(), move: new Map<number, Rest>() };
   private readonly left = new Map<number, ReadonlySet<WorkerId>>();
   private readonly ownAttempts = new Map<number, number>();
-  /** The last epoch that was allocated before this controller began; null until it has read that. */
+  /** The last epoch allocated before this controller started, or null until the ring has been read. */
   private inherited: number | null = null;
-  /** Partitions that the one before left in the middle of an attempt. */
+  /** Partitions for which the previous controller left a pending attempt. */
   private readonly inheritedOpen = new Set<number>();
 
   constructor(controllerId: string) {
@@ -48,27 +48,27 @@ export class RetryMemory {
     return now < (this.rests[lane].get(partition)?.until ?? -Infinity);
   }
 
-  /** Planned changes of this partition that failed in a row. */
+  /** Returns the number of consecutive failed planned changes of the partition. */
   moveFailures(partition: number): number {
     return this.rests.move.get(partition)?.failures ?? 0;
   }
 
   /**
-   * Machines may be slower than the limits assume: each failure doubles the time that the next try takes, up
-   * to a bound.
+   * Returns the multiplier for the partition's timeouts. Hosts may be slower than the limits assume, so each
+   * failure doubles it, up to `timeoutFactorMax`.
    */
   timeoutFactor(partition: number): number {
     const { failover, move } = this.rests;
     let failures = (failover.get(partition)?.failures ?? 0) + (move.get(partition)?.failures ?? 0);
-    // How often the one before had tried is not known: once at least.
+    // The previous controller's number of attempts is unknown, but it made at least one.
     if (this.inheritedOpen.has(partition)) failures += 1;
     return Math.min(timeoutFactorMax, 2 ** failures);
   }
 
   /**
-   * What was left unfinished before this controller's time is its own to finish: it began because the one
-   * before it had ended. If that one lives after all, it loses these attempts, and leaves the new ones alone
-   * for a while.
+   * Takes over the attempts that were pending when this controller started, assuming that the previous
+   * controller has exited. If that one is still running, it loses these attempts, and gives the new ones a
+   * grace period.
    */
   inherit({ epochCounter, partitions }: RingRecord): void {
     if (this.inherited !== null) return;

@@ -1,8 +1,10 @@
 /**
- * The ring document is gone, and so are disks that could tell whether the newest ring that workers hold was
- * the last. If they cannot be brought back, a person may accept that. Then this ring is taken for the newest,
- * and the partitions that may have had a later configuration begin anew with what the disks that are there
- * hold. All others stay as they are.
+ * Unsafe ring recovery. It applies when the persisted ring is gone, together with the disks that could prove
+ * that the latest ring among the workers is really the latest.
+ *
+ * If those disks cannot be recovered, an administrator can confirm the data loss. That ring is then treated
+ * as the latest, and partitions that may have had a later configuration are reinitialized from the remaining
+ * disks. All other partitions stay unchanged.
  */
 import { codeOf } from '../planning/acceptable-loss.js';
 import type { AcceptableLoss, LostPartition } from '../planning/acceptable-loss.js';
@@ -13,12 +15,15 @@ import type { Adoption, RingHolder } from './ring-adoption.js';
 export interface AbsenceFacts {
   workers: WorkerDirectory;
   now: number;
-  /** Since when it is known that the document is gone. */
+  /** Monotonic time at which the persisted ring was found to be missing. */
   since: number;
   replacementDelayMs: number;
 }
 
-/** Null while a disk that is missing may be on its way back, or if there is no ring at all. */
+/**
+ * Returns the data loss to offer for confirmation. Returns null if no disk is missing, if a missing disk may
+ * still return, or if no worker has a ring.
+ */
 export function findAdoptionLoss(adoption: Adoption, facts: AbsenceFacts): AcceptableLoss | null {
   const { ring, missing, doubtful, holders, others } = adoption;
   if (ring === null || missing.length === 0) return null;
@@ -27,7 +32,7 @@ export function findAdoptionLoss(adoption: Adoption, facts: AbsenceFacts): Accep
   const away = missing.filter((id) => !isThere(id));
   const replaced = missing.filter((id) => isThere(id) && isAmong(holders)(id));
   const strangers = missing.filter((id) => isThere(id) && isAmong(others)(id));
-  // Who is there and has not told yet will do so.
+  // A worker that is up but has not responded yet will still do so.
   if (away.length + replaced.length + strangers.length < missing.length) return null;
   if (!away.every((id) => isGone(id, facts))) return null;
   const partitions = doubtful.flatMap((partition) => beginningOf(ring, partition, holders) ?? []);
@@ -35,15 +40,18 @@ export function findAdoptionLoss(adoption: Adoption, facts: AbsenceFacts): Accep
   return { code, partitions, away, replaced, older: [], strangers };
 }
 
-/** Nobody can tell where a worker is that the platform does not name: it gets the same time. */
+/**
+ * Returns whether a worker has been down for `replacementDelayMs`. A worker that the platform does not list
+ * cannot be located, so its delay counts from `since`.
+ */
 function isGone(id: WorkerId, { workers, now, since, replacementDelayMs }: AbsenceFacts): boolean {
   const deadAt = workers.get(id)?.deadAt ?? null;
   return now - Math.max(since, deadAt ?? since) >= replacementDelayMs;
 }
 
 /**
- * With these stores it begins anew, the one that holds most first. Null if none holds anything: then it stays
- * as it is, and is lost like any other that has no disks.
+ * Selects the stores from which a partition is reinitialized, most up-to-date first. Returns null if none has
+ * any of its data. The partition then stays unchanged, and is handled like any other that has lost its disks.
  */
 function beginningOf(
   ring: RingRecord,

@@ -1,27 +1,30 @@
 /**
- * Epochs follow the clock, so that no version comes again, whatever is restored: nobody sees that a whole
- * folder is an older copy, but its future used no epoch above the clock of that time. Who takes over begins
- * at the clock's value, and from then on epochs are given out no faster than the clock runs.
+ * Ties epochs to the wall clock, so that no version is ever reused after a restore.
  *
- * The clock may be wrong. One that is behind the counter by more than `leadMax` is not waited for: counting
- * goes on one turn higher, at the clock's value again. One that was never set says nothing; then epochs just
- * grow, as they always do.
+ * A rollback of the entire cluster to an older copy cannot be detected, but the history that was rolled back
+ * used no epoch beyond the clock of its time. A controller that takes over therefore starts counting at the
+ * clock's value, and then allocates epochs no faster than the clock advances.
+ *
+ * The clock may be wrong. If it is more than `leadMax` behind the counter, the controller does not wait for
+ * it, but continues at the clock's value plus a multiple of the epoch wrap size (`turn`). A clock that was
+ * never set is ignored, and epochs simply increase.
  */
 import { clockValue, epochsMax, epochsPerSecond, isPossibleEpoch, turn } from '../../ring/epoch-values.js';
 import type { RingRecord, WorkerId } from '../../ring/ring-record.js';
 import { holds } from '../../rules.js';
 
-/** So far failovers may be ahead of the clock, and planned changes. */
+/** Number of epochs by which failovers may run ahead of the clock. Planned changes get `plannedLeadMax`. */
 export const leadMax = 1_024;
 const plannedLeadMax = epochsPerSecond;
-/** A document that is gone may have counted so much further than anybody heard. */
+/** Assumed maximum by which the counters of a lost ring exceeded the highest values that any worker saw. */
 export const unheardMax = 64;
 
 type Counters = Pick<RingRecord, 'version' | 'epochCounter'>;
 
 /**
- * Where counting begins for who takes over, makes or rebuilds a document: never below `least`, and at the
- * clock's value, on the first turn on which that is less than `behindMax` behind.
+ * Returns the initial counter for a controller that takes over, creates or recovers the ring. This is the
+ * clock's value plus the smallest multiple of the epoch wrap size that leaves it at most `behindMax` below
+ * `least`, but never less than `least`.
  */
 export function raisedCounter(least: number, wall: number, behindMax: number): number {
   const clock = clockValue(wall);
@@ -32,37 +35,40 @@ export function raisedCounter(least: number, wall: number, behindMax: number): n
 }
 
 /**
- * Of what is restored from a backup, which knows of no epoch above `highest`: the store that was lost may
- * have gone on until now, and been ahead of the clock.
+ * Returns the epoch for data restored from a backup whose highest epoch is `highest`. The original cluster
+ * may have kept running until now, and may have been ahead of the clock.
  */
 export function restoredEpoch(highest: number, wall: number): number {
   return raisedCounter(highest, wall, leadMax) + leadMax;
 }
 
+/** Allocates epochs for one controller, at a rate limited by the clock. */
 export class EpochClock {
-  /** What this controller began with, and when; `from` is what the document had counted to by then. */
+  /**
+   * The epoch at which this controller started counting, and when. `from` is the ring's counter at that time.
+   */
   private begun: { from: number; epoch: number; now: number } | null = null;
   private readonly doubtedTellers = new Set<WorkerId>();
   private now = 0;
   private wall = 0;
 
-  /** To be told before anything is asked. */
+  /** Updates the monotonic and wall-clock time. Call it before any other method. */
   tell(now: number, wall: number): void {
     this.now = now;
     this.wall = wall;
   }
 
-  /** Somebody else has counted meanwhile, or an older copy took the document's place. */
+  /** Restarts counting, after another controller changed the ring or an older copy replaced it. */
   beginAnew(): void {
     this.begun = null;
   }
 
-  /** The epoch of the next attempt, with the document's counter at this value. */
+  /** Returns the epoch for the next attempt, given the ring's epoch counter. */
   next(counter: number): number {
     return Math.max(counter, this.beginning(counter).epoch) + 1;
   }
 
-  /** Whether an attempt may be made now; what is not served comes first. */
+  /** Returns whether an epoch may be allocated now. Failovers may run further ahead than planned changes. */
   isFree(counter: number, isPlanned: boolean): boolean {
     const { epoch, now } = this.beginning(counter);
     const passed = ((this.now - now) / 1_000) * epochsPerSecond;
@@ -70,8 +76,8 @@ export class EpochClock {
   }
 
   /**
-   * Of a document that is made or rebuilt, from the highest that were seen. It may be a turn higher than
-   * before, so counting is to begin anew there.
+   * Returns the counters for a new or recovered ring, above the highest values seen. They may be one wrap
+   * size higher than before, so counting must be restarted afterwards.
    */
   countersAbove(seen: Counters): Counters {
     const above = (highest: number) => raisedCounter(highest === 0 ? 0 : highest + unheardMax, this.wall, 0);
@@ -79,16 +85,17 @@ export class EpochClock {
   }
 
   /**
-   * It was passed over by this document, so whoever has promised it knows another: the document is an older
-   * copy.
+   * Returns whether the ring's counter jumped over `epoch`. A worker that has promised such an epoch has seen
+   * a different ring, which proves that the persisted one is an outdated copy.
    */
   isSkipped(epoch: number): boolean {
     return this.begun !== null && epoch > this.begun.from && epoch <= this.begun.epoch;
   }
 
   /**
-   * Whether what a worker tells of epochs and versions can be: one that is wrong does not raise all others.
-   * Where several say so, the own clock may be the one that is wrong.
+   * Returns whether an epoch or version that a worker reports is plausible, so that one faulty worker cannot
+   * raise all counters. If several workers report implausible values, they are accepted, because the
+   * controller's own clock may be wrong.
    */
   isBelievable(worker: WorkerId, highest: number, known: Counters | null): boolean {
     const counted = known === null ? 0 : Math.max(known.version, known.epochCounter);

@@ -1,7 +1,8 @@
 /**
- * The first ring. It is made only when the ring store has none and no worker reports data. It names who shall
- * hold each partition under epoch 0, which is no configuration: nothing is ever served in it, and the first
- * real one comes about through the same procedure as every other.
+ * Bootstraps the initial ring, which is created only if the ring store is empty and no worker reports data.
+ *
+ * It assigns voters to each partition in epoch 0, which is not a configuration and never serves requests. The
+ * first real configuration is established by the regular reconfiguration procedure.
  */
 import type { Limits } from '../../limits.js';
 import { planPlacement } from '../../ring/placement.js';
@@ -17,7 +18,7 @@ export interface ClusterShape {
   replicationFactor: number;
 }
 
-/** At workers, of any ring and in any promise. */
+/** The highest ring version and promised epoch that any worker has reported. */
 export interface HighestSeen {
   version: number;
   epoch: number;
@@ -25,12 +26,12 @@ export interface HighestSeen {
 
 export type BootstrapStep =
   | { type: 'wait'; awaited: string }
-  /** Its version and counter are the highest that were seen anywhere. */
+  /** Create this ring. Its version and epoch counter are the highest seen anywhere. */
   | { type: 'create'; record: RingRecord }
-  /** Workers hold data: the ring was lost. */
+  /** Workers have data, so the ring was lost and must be recovered. */
   | { type: 'recover' };
 
-/** How long a majority waits for the others, so that the first placement has them all. */
+/** How long to wait for the remaining workers once a majority is up, so the first placement includes them. */
 const lateWorkersMs = 3_000;
 
 export class FirstRing {
@@ -41,13 +42,13 @@ export class FirstRing {
     private readonly limits: Limits,
   ) {}
 
-  /** Called while the ring store says that there is no document. */
+  /** Returns the next bootstrap step. Call it while the ring store reports that there is no ring. */
   step(workers: WorkerDirectory, seen: HighestSeen, now: number): BootstrapStep {
     const expected = workers.all().filter((facts) => facts.expected !== null);
     const known = expected.filter((facts) => facts.complete && facts.liveness === 'alive');
     if (workers.all().some(hasData)) return { type: 'recover' };
-    // Promises without a ring and without data: an earlier beginning came to nothing, and everyone has to be
-    // there to say so.
+    // Promises without a ring or data indicate an aborted earlier bootstrap. Every worker must then report
+    // that it has no data.
     const begunBefore = workers.all().some((facts) => facts.replicas.size > 0);
     const majority = Math.floor(expected.length / 2) + 1;
     const needed = Math.max(this.shape.replicationFactor, begunBefore ? expected.length : majority);
@@ -70,12 +71,14 @@ export class FirstRing {
   }
 }
 
-/** Of a ring, or of a store. */
+/** Returns whether the worker has a ring or any log entries. */
 export function hasData(facts: WorkerFacts): boolean {
   return facts.ringVersion > 0 || [...facts.replicas.values()].some((replica) => replica.lastSeq > 0);
 }
 
-/** `known`: those of `expected` that get partitions. */
+/**
+ * Builds the initial ring. All `expected` workers become members, but only the `known` ones get partitions.
+ */
 export function firstRing(
   shape: ClusterShape,
   seen: HighestSeen,
@@ -116,8 +119,9 @@ export function firstRing(
 }
 
 /**
- * What was synced in no later epoch is of an earlier cluster. In the ring of a new store no partition has
- * been served yet, whether it begins empty or from a backup; 0 for one that is rebuilt.
+ * Returns the epoch at or below which a synced replica must be left over from an earlier cluster. It applies
+ * to the ring of a new cluster, empty or restored, in which no partition has served yet. Returns 0 for a ring
+ * that was recovered from the workers.
  */
 export function epochsBefore({ epochCounter, partitions }: RingRecord): number {
   const isNew = partitions.every(({ attempt }) => attempt === 0);

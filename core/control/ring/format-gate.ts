@@ -39,7 +39,7 @@ function isUnable(facts: WorkerFacts): boolean {
 }
 
 export class FormatGate {
-  /** Since when no worker of an earlier release was heard of. */
+  /** Start of the period in which no worker has reported an earlier release, or null if one does. */
   private readSince: number | null = null;
 
   constructor(
@@ -47,7 +47,7 @@ export class FormatGate {
     private readonly workers: WorkerDirectory,
   ) {}
 
-  /** To be asked with every plan. */
+  /** Returns whether the format should be raised now. Call it in every planning pass. */
   isDue(record: RingRecord, now: number): boolean {
     if (record.formatVersion >= newestFormat()) return false;
     if (this.workers.all().some(isUnable)) {

@@ -1,6 +1,6 @@
 /**
- * The members part of the ring record: where to find whom. It says nothing of disks, and filling it in
- * touches no partition's identities.
+ * Maintains the ring's member list, which holds the workers' addresses. It contains no store IDs, and
+ * updating it never changes the identities of a partition's replicas.
  */
 import type { Member, RingRecord, WorkerId } from '../../ring/ring-record.js';
 import { holds } from '../../rules.js';
@@ -12,7 +12,9 @@ export function memberOf(expectation: WorkerExpectation): Member {
   return { host, peerPort, clientPort, zone, state: wish === 'remove' ? 'draining' : 'active' };
 }
 
-/** Of whom the platform names, and of who still holds something. */
+/**
+ * Returns the addresses of all ring members and expected workers. The platform's address takes precedence.
+ */
 export function workerAddresses(
   record: RingRecord | null,
   workers: WorkerDirectory,
@@ -37,7 +39,7 @@ function sameMember(a: Member | undefined, b: Member): boolean {
   );
 }
 
-/** Every worker that the platform names is where the record says. */
+/** Returns whether the ring has the current address of every expected worker. */
 export function hasCurrentAddresses(record: RingRecord, workers: WorkerDirectory): boolean {
   const expected = workers.all().flatMap((facts) => (facts.expected === null ? [] : [facts.expected]));
   const isThere = ({ id, host, peerPort }: WorkerExpectation) => {
@@ -48,8 +50,8 @@ export function hasCurrentAddresses(record: RingRecord, workers: WorkerDirectory
 }
 
 /**
- * The record with its members, and the replication factor, as desired; null if they are so already. Who still
- * holds a replica stays a member.
+ * Returns the ring with the desired members and replication factor, or null if nothing needs to change. A
+ * worker that still has a replica remains a member.
  */
 export function withMembers(
   record: RingRecord,
@@ -78,14 +80,15 @@ export function withMembers(
 }
 
 /**
- * Whether one that is heard of now was away until now: not before there is a ring, and not one that is new to
- * it and to this controller.
+ * Returns whether a worker that has just made contact counts as recovered. That excludes the time before the
+ * first ring, and workers that are new to both the ring and this controller.
  */
 export function isBack(facts: WorkerFacts, record: RingRecord | null): boolean {
   if (facts.deadAt === null || record === null) return false;
   return facts.missed || namedWorkers(record).has(facts.id);
 }
 
+/** Returns the workers that are a voter or learner of any partition. */
 export function namedWorkers(record: RingRecord): Set<WorkerId> {
   const named = new Set<WorkerId>();
   for (const { voters, learners } of record.partitions) {
@@ -96,8 +99,8 @@ export function namedWorkers(record: RingRecord): Set<WorkerId> {
 }
 
 /**
- * Only with its rule broken: a worker that registers with another store becomes the voter that the record
- * names.
+ * Mutation testing only (`registration-keeps-identities` disabled): a worker that registers with a different
+ * local store takes over the old store's votes.
  */
 function withReportedStores(record: RingRecord, workers: WorkerDirectory): RingRecord | null {
   const refreshed = <T extends { id: WorkerId; storeId: string }>(identity: T): T => {

@@ -1,4 +1,4 @@
-/** What the ring document asks of whoever keeps the notes beside its record. */
+/** Interface through which `RingDocument` reads and updates the metadata that is persisted with the ring. */
 import type { RingNotes } from '../../ring/ring-notes.js';
 import type { RingRecord } from '../../ring/ring-record.js';
 import type { WorkerFacts } from '../workers/worker-directory.js';
@@ -6,9 +6,12 @@ import type { WorkerFacts } from '../workers/worker-directory.js';
 export interface NotesKeeper {
   inherit(notes: RingNotes | null): void;
   notes(record: RingRecord): RingNotes;
-  /** The ring is made or rebuilt; `homes`: others that its stores come from. */
+  /**
+   * Starts a new cluster incarnation, when the ring is created or recovered. `homes` lists the other
+   * deployment IDs that its local stores come from.
+   */
   beginLife(homes: readonly string[], epochsAbove: number): void;
   saved(now: number): void;
-  /** Whether what this worker holds can show that the record is out of date. */
+  /** Returns whether this worker's state can be trusted as evidence that the ring is outdated. */
   isProof(worker: WorkerFacts, record: RingRecord): boolean;
 }

@@ -1,24 +1,25 @@
 /**
- * Which ring takes the place of a document that is gone, or that an older copy has replaced: the newest that
- * workers hold, once it is certain for each partition that no later configuration can matter. One of three
- * reasons will do, and none needs all disks:
+ * Selects the ring that replaces a persisted ring which was lost or overwritten by an older copy. It is the
+ * latest ring that the workers have, once it is certain for each partition that no later configuration can
+ * matter. Any one of three conditions is sufficient, and none requires all disks:
  *
- * - A majority of its voters has promised nothing above the configuration that is known. Whatever replaces
- *   one is promised by a fence quorum of its voters first, and that meets every majority.
- * - No other worker can have joined its voters since. Whoever joins promises the new epoch first, so it is
- *   enough that all others are there, with the stores that the ring names, and promised nothing above. A
- *   later configuration then has the same voters, and the next choice among them finds what it committed.
- *   Voters that leave without a successor change that only from the second on, and workers are told of the
- *   first.
- * - Nobody is synced above it, and one disk is missing at most. A majority is synced in a configuration
- *   before that comes true, and no majority is one disk, unless somebody asked for a single copy.
+ * - A majority of the partition's voters has promised no epoch above the known configuration. Any successor
+ *   must first be promised by a fence quorum of these voters, which intersects every majority.
+ * - No other worker can have joined the voters since. A joining worker first promises the new epoch, so it is
+ *   enough that all other workers are up, with the stores that the ring lists, and have promised nothing
+ *   higher. A later configuration then has the same voters, and the next leader selection among them finds
+ *   its commits. Removing voters without a replacement affects this only from the second removal on, and the
+ *   workers are notified of the first.
+ * - No replica is synced in a later epoch, and at most one disk is missing. A configuration takes effect only
+ *   after a majority is synced in it, and a majority is more than one disk unless the replication factor is
+ *   1.
  *
- * Else every worker must answer, and every store that the ring names; or a person accepts what may be lost,
- * see `adoption-loss.ts`.
+ * Otherwise every worker and every store that the ring lists must respond, or an administrator must confirm
+ * the possible data loss (see `adoption-loss.ts`).
  *
- * A volume may be left over from an earlier cluster, or come from a copy of this one. So the holders of a
- * ring must outnumber all who hold another or have not answered, and what was last at another home counts
- * only once everybody has answered and nobody was last at this one.
+ * A volume may be left over from an earlier cluster, or come from a clone of this one. The workers that have
+ * a ring must therefore outnumber those that have a different one or have not responded. Stores last used in
+ * another deployment count only once all workers have responded and none was last used in this deployment.
  */
 import type { ReplicaReport } from '../../protocol/control-message.js';
 import type { Identity, PartitionRecord, RingRecord, WorkerId } from '../../ring/ring-record.js';
@@ -27,40 +28,41 @@ import { holds } from '../../rules.js';
 
 export type HeldReplica = Pick<ReplicaReport, 'promisedEpoch' | 'syncedEpoch' | 'lastSeq' | 'corrupt'>;
 
-/** A worker that has answered since the document was found gone. */
+/** A worker that has responded since the persisted ring was found to be missing. */
 export interface RingHolder extends Identity {
   ring: RingRecord | null;
-  /** Where its store was confirmed last; '' if that is not known. */
+  /** ID of the deployment in which its local store was last confirmed, or '' if unknown. */
   home: string;
-  /** It may be an older image, which has forgotten what it promised. */
+  /** Whether the store may be a stale disk, which has lost some of its promises. */
   isDoubted: boolean;
   replicas: ReadonlyMap<number, HeldReplica>;
 }
 
 export interface AdoptionFacts {
   holders: readonly RingHolder[];
-  /** Workers that the platform names. */
+  /** Workers that the platform lists. */
   expected: readonly WorkerId[];
   home: string;
-  /** The older copy that is in the document's place; somebody may have gone on from it for a while. */
+  /** The outdated copy in the ring store, or null. A controller may have made changes based on it. */
   outdated: RingRecord | null;
 }
 
 export interface Adoption {
-  /** The newest ring; null if nobody holds any. */
+  /** The latest ring, or null if no worker has one. */
   ring: RingRecord | null;
-  /** Whose answers are missing before it may be adopted; none if it may. */
+  /** Workers that must still respond before the ring can be adopted. Empty if it can be adopted now. */
   missing: WorkerId[];
-  /** Other homes that its holders had: the cluster was moved. */
+  /** Previous deployment IDs of the stores, if the cluster was moved. */
   homes: string[];
-  /** Workers whose stores belong to this ring, or to none. */
+  /** Workers whose stores belong to this ring, or have no ring. */
   holders: readonly RingHolder[];
-  /** Workers whose stores belong to another. */
+  /** Workers whose stores belong to a different ring. */
   others: readonly RingHolder[];
-  /** Partitions that may have had a later configuration, which nobody here knows. */
+  /** Partitions that may have had a later configuration, unknown to the responding workers. */
   doubtful: number[];
 }
 
+/** Selects the ring to adopt, and determines whose responses are still needed. */
 export function planAdoption({ holders, expected, home, outdated }: AdoptionFacts): Adoption {
   const unheard = expected.filter((id) => !holders.some((holder) => holder.id === id));
   const isElsewhere = (holder: RingHolder) => home !== '' && holder.home !== '' && holder.home !== home;
@@ -102,13 +104,15 @@ function newestFirst(holders: readonly RingHolder[], outdated: RingRecord | null
   return found;
 }
 
-/** They name a store in common: one comes from the other, or both from a third. */
+/** Returns whether two rings share a store, which means that they have a common history. */
 function isRelated(a: RingRecord, b: RingRecord): boolean {
   const stores = new Set(a.partitions.flatMap(({ voters }) => voters.map(({ storeId }) => storeId)));
   return b.partitions.some(({ voters }) => voters.some(({ storeId }) => stores.has(storeId)));
 }
 
-/** Of two rings neither may have the newest configuration of every partition: epochs tell which is. */
+/**
+ * Takes each partition's highest-epoch configuration from all related rings, since no single one may have all.
+ */
 function withNewest(ring: RingRecord, known: readonly RingRecord[]): RingRecord {
   const related = known.filter((other) => other !== ring && isRelated(other, ring));
   const partitions = ring.partitions.map((own, partition) =>
@@ -148,8 +152,9 @@ function doubtfulPartitions(
 }
 
 /**
- * A worker among them may have joined anew with another disk. Then the disk that it had is gone: the next
- * choice takes all other voters, and they meet every majority that the new one was part of.
+ * Returns whether the partition must still have the same workers as voters. One of them may have rejoined
+ * with a new disk. Its old disk is then gone, so the next leader selection needs all other voters, and they
+ * intersect every majority that included the new disk.
  */
 function hasKeptItsVoters(
   { voters }: PartitionRecord,
@@ -161,7 +166,10 @@ function hasKeptItsVoters(
   return others.every((id) => calm.some((holder) => holder.id === id && isNamedIn(ring, holder)));
 }
 
-/** A store that is an older image, or was emptied, has forgotten in what it was synced: it counts as gone. */
+/**
+ * Returns whether no replica is synced in a later epoch and at most one disk is missing. A stale or wiped
+ * store has lost its synced epoch, so it counts as missing.
+ */
 function isNobodySyncedAbove(
   { epoch, voters }: PartitionRecord,
   ring: RingRecord,

@@ -1,13 +1,13 @@
 /**
- * The controller's copy of the ring document, and the one line of changes to it.
+ * The controller's copy of the persisted ring, and the single queue of changes to it.
  *
- * Every change is a function of the newest record, applied by compare-and-swap: several that wait go into one
- * swap. Only a swap that answered success counts; after a conflict, an unknown outcome or silence the
- * document is read anew before any change is told what became of it.
+ * Each change is a function of the latest ring, and all queued changes are applied in one compare-and-swap.
+ * Only a swap that reports success counts. After a conflict, an unknown outcome or a timeout, the ring is
+ * read again before the changes are notified of the outcome.
  *
- *   unread -> reading -> held <-> swapping
- *               ^  \-> absent       |
- *               +-------------------+  conflict, unknown, silence, or a newer ring seen at a worker
+ *   unread -> reading -> loaded <-> swapping
+ *               ^  \-> absent         |
+ *               +---------------------+  conflict, unknown outcome, timeout, or a worker has a newer ring
  */
 import type { Limits } from '../../limits.js';
 import { holds } from '../../rules.js';
@@ -18,15 +18,16 @@ import { EpochClock } from './epoch-clock.js';
 import { epochsBefore } from './first-ring.js';
 import type { NotesKeeper } from './notes-keeper.js';
 
-/** `void`: the change found nothing to do. After any other than `swapped`, `record` is what was read anew. */
+/**
+ * Outcome of a queued change. `void` means that it had nothing to do. After `conflict` or `unknown`, the
+ * callback receives the ring as it was read again.
+ */
 export type ChangeOutcome = 'swapped' | 'conflict' | 'unknown' | 'void';
 
 export interface RingChange {
-  /** Allocates an epoch. */
+  /** Whether the change allocates an epoch. */
   allocates?: boolean;
-  /**
-   * The record with the change made, or null if its condition does not hold. Never changes `record` itself.
-   */
+  /** Returns the changed ring, or null if the change's precondition is not met. Must not mutate `record`. */
   apply(record: RingRecord): RingRecord | null;
   done(outcome: ChangeOutcome, record: RingRecord, now: number): void;
 }
@@ -41,34 +42,32 @@ interface Swap {
 
 const loadRetryMs = 250;
 /**
- * A store may be slower than the limits assume: each silence doubles the time that the next call is waited
- * for, and each swap answered in time takes a little of it back. A swap that was carried out and not waited
- * for costs a reading, and another swap.
+ * Limit of the timeout multiplier. The ring store may be slower than the limits assume, so each timeout
+ * doubles the multiplier and each timely swap reduces it slightly. Timing out on a swap that did apply costs
+ * a read and another swap.
  */
 const timeoutFactorMax = 4;
 const timeoutFactorKept = 0.8;
 const absentPauseMs = 1_000;
-/**
- * Also read while nothing is to be changed: what another has left in it, or that it is gone, is to be seen.
- */
+/** Interval for rereading the ring even without changes, to detect other writers or its deletion. */
 const rereadMs = 10_000;
 const doubtsMax = 3;
 const doubtMs = 700;
 
 export class RingDocument {
   record: RingRecord | null = null;
-  /** The store answered that there is no document, or has one that is out of date. */
+  /** Whether the ring store has no ring, or only an outdated copy. */
   absent = false;
-  /** An older copy that is in the document's place, to be replaced by what the workers know. */
-  outdated: RingRecord | null = null;
   /**
-   * When the document was last read with changes in it that this controller knew nothing of, and how often.
+   * The outdated copy in the ring store, which is to be replaced by the workers' ring. Null if there is none.
    */
+  outdated: RingRecord | null = null;
+  /** When a read last revealed changes by another controller, and how often that has happened. */
   othersChanges = { at: -Infinity, count: 0 };
-  /** Why this controller must not act: workers hold what the document does not explain. */
+  /** Reason why this controller must not act, such as a ring of another cluster. '' if it may act. */
   halted = '';
   readonly epochs = new EpochClock();
-  /** Why it could not be read last; '' if it was. */
+  /** Reason why the last read failed, or '' if it succeeded. */
   unreadable = '';
   private revision: string | null = null;
   private token = 0;
@@ -79,19 +78,19 @@ export class RingDocument {
   private swapping: Swap | null = null;
   private failed: { changes: RingChange[]; outcome: ChangeOutcome } | null = null;
   private readonly waiting: RingChange[] = [];
-  /** The highest that any worker told of. */
+  /** The highest ring version and promised epoch that any worker has reported. */
   readonly seen = { version: 0, epoch: 0 };
-  /** Of those whose word proves something, and whose it is. */
+  /** Like `seen`, but only from workers that are trusted as evidence. `where` is the reporting worker. */
   private proof = { version: 0, epoch: 0, where: '' };
-  /** Who has promised an epoch that this document passed over; '' if nobody has. */
+  /** A worker that has promised an epoch which this ring skipped, or '' if there is none. */
   private promisedSkipped = '';
   /**
-   * Some worker whose word proves something has told what it holds: only then can a document that was
-   * restored be told from the newest.
+   * Whether a trusted worker has reported its state. Until then, a restored outdated ring cannot be
+   * distinguished from the latest one.
    */
   private heard = false;
   private doubts = 0;
-  /** Who told of an epoch last that there cannot be. */
+  /** The last worker that reported an out-of-range epoch. */
   private impossible = '';
   private creating: ((outcome: ChangeOutcome) => void) | null = null;
   private timeoutFactor = 1;
@@ -103,17 +102,17 @@ export class RingDocument {
     private readonly emit: Emit,
   ) {}
 
-  /** When the reading or writing began that the record is known by: what was written before is in it. */
+  /** Start time of the read or swap that confirmed the current ring. The ring includes all earlier writes. */
   get knownSince(): number {
     return this.trusted ? this.confirmedAt : -Infinity;
   }
 
-  /** The record may be acted on: it is read, and no worker holds anything newer. */
+  /** Whether the controller may act on the ring: it has been read, and no worker has anything newer. */
   get trusted(): boolean {
     return this.record !== null && !this.doubtful && this.halted === '';
   }
 
-  /** Nothing is being read or swapped. */
+  /** Whether no read or swap is in progress. */
   get quiet(): boolean {
     return this.loading === null && this.swapping === null;
   }
@@ -122,7 +121,7 @@ export class RingDocument {
     this.waiting.push(change);
   }
 
-  /** Creates the document, or replaces an older copy; only `swapped` says that this controller did it. */
+  /** Creates the ring, or replaces an outdated copy. Only `swapped` proves that this controller did so. */
   create(
     record: RingRecord,
     homes: readonly string[],
@@ -135,7 +134,7 @@ export class RingDocument {
     this.startSwap(this.revision, record, [], now);
   }
 
-  /** Of what is known of the worker. */
+  /** Compares the worker's known ring version and promises with the ring. */
   sawReplicas(worker: WorkerFacts, now: number): void {
     const isProof = this.sawPromises(worker, worker.ringVersion, [...worker.replicas.values()], now);
     if (isProof && worker.complete) this.compared(worker);
@@ -146,20 +145,27 @@ export class RingDocument {
     this.heard = true;
   }
 
-  /** A person gives up all disks that could know of a newer one. */
+  /**
+   * Treats the ring as the latest, because an administrator has written off all disks that could disprove it.
+   */
   takeForNewest(): void {
     this.heard = true;
   }
 
-  /** From one that sends no heartbeats: it has not said yet whether it comes from a copy of the cluster. */
+  /**
+   * Records a worker's highest promise. A promise above the ring's counter is ignored until the worker has
+   * sent a heartbeat, because it is not yet known whether the worker comes from a clone of the cluster.
+   */
   sawHighestPromise(worker: WorkerFacts, promisedEpoch: number, now: number): void {
     if (worker.runId === '' && promisedEpoch > (this.record?.epochCounter ?? Infinity)) return;
     if (this.sawPromises(worker, 0, [{ promisedEpoch }], now)) this.compared(worker);
   }
 
   /**
-   * The worker holds this version of the ring, or 0 if that is not said, and has made these promises. Answers
-   * whether that could show that the document is an older copy.
+   * Records a worker's ring version and promises, and rereads the ring if they are ahead of it.
+   *
+   * @param version - The worker's ring version, or 0 if it was not reported.
+   * @returns Whether the report can serve as evidence that the persisted ring is outdated.
    */
   sawPromises(
     worker: WorkerFacts,
@@ -215,7 +221,7 @@ export class RingDocument {
     this.timeoutFactor = Math.min(timeoutFactorMax, 2 * this.timeoutFactor);
   }
 
-  /** Starts what can be started: a read that is due, or a swap of all changes that wait. */
+  /** Starts a read if one is due, or otherwise a swap of all queued changes. */
   pump(now: number): void {
     if (this.loading !== null || this.swapping !== null) return;
     if (this.loadAt !== null) {
@@ -244,7 +250,7 @@ export class RingDocument {
     }
     this.unreadable = '';
     this.absent = outcome.status === 'absent';
-    // An older copy stays one, however often it is read.
+    // Rereading the same outdated copy does not count as a change.
     const known = (this.record ?? this.outdated)?.version ?? null;
     this.outdated = null;
     if (this.absent) this.halted = '';
@@ -260,7 +266,7 @@ export class RingDocument {
       this.halt(`the ring document belongs to another cluster, ${this.record.clusterId}`);
     }
     this.revision = outcome.status === 'loaded' ? outcome.revision : null;
-    // Another controller may make one meanwhile.
+    // Poll, because another controller may create the ring.
     if (this.absent) this.loadAt = now + absentPauseMs;
     this.judgeDoubts(now);
     this.settleFailed(now);
@@ -314,7 +320,7 @@ export class RingDocument {
       }
     }
     if (changes.length > 0) {
-      // A change that leaves the record as it is wants what stands beside it to be written.
+      // A change that returns the ring unchanged only writes the metadata, so the version stays the same.
       const version = record === start ? start.version : start.version + 1;
       this.startSwap(this.revision, { ...record, version }, changes, now);
     }
@@ -323,7 +329,7 @@ export class RingDocument {
 
   private startSwap(expected: string | null, record: RingRecord, changes: RingChange[], now: number): void {
     this.token += 1;
-    // A little longer than a store that keeps to the limit takes, so that its word is heard.
+    // Allow a small margin, so that a response sent just within the limit still arrives.
     const giveUpAt = now + this.timeoutFactor * this.limits.casMs + 50;
     this.swapping = { token: this.token, startedAt: now, changes, record, giveUpAt };
     const notes = this.keeper.notes(record);
@@ -345,7 +351,7 @@ export class RingDocument {
     const { failed } = this;
     this.failed = null;
     if (failed === null) return;
-    // Without a document nothing can be said of them: they wait for the next one.
+    // Without a ring the outcome cannot be determined, so the changes are requeued for the next ring.
     if (this.record === null) this.waiting.push(...failed.changes);
     this.finish(failed.changes, failed.outcome, now);
   }
@@ -359,8 +365,8 @@ export class RingDocument {
   }
 
   /**
-   * After each reading: is all that workers hold explained now? Some readings apart, so that a slow one is no
-   * alarm.
+   * Checks after each read whether the ring accounts for all that the workers have reported. It is declared
+   * outdated only after `doubtsMax` spaced reads, so that a slow read causes no false alarm.
    */
   private judgeDoubts(now: number): void {
     if (!this.doubtful) {

@@ -1,7 +1,6 @@
 /**
- * The changes of the ring record that make no configuration: where workers are, the wished replication
- * factor, and who learns. Each waits in the document's line and is made only if it still fits when its turn
- * comes.
+ * Ring changes that do not create a configuration, such as worker addresses, the desired replication factor
+ * and learners. Each is queued on the `RingDocument`, and applied only if its precondition still holds.
  */
 import type { RingRecord } from '../../ring/ring-record.js';
 import { newestFormat } from '../../ring/data-format.js';
@@ -24,7 +23,7 @@ interface Dependencies {
   note(message: string, fields: Record<string, string | number | boolean>): void;
   isBusy(partition: number): boolean;
   acceptedLoss(): string;
-  /** The record was changed. */
+  /** Called after the ring has been changed. */
   changed(now: number): void;
 }
 
@@ -41,7 +40,7 @@ export class RingEdits {
     private readonly dependencies: Dependencies,
   ) {}
 
-  /** A learner of this partition is about to be added or dropped. */
+  /** Returns whether adding or removing a learner of this partition is pending. */
   isChanging(partition: number): boolean {
     return this.learning.has(partition);
   }
@@ -64,7 +63,7 @@ export class RingEdits {
     });
   }
 
-  /** Where a person has accepted just what is lost now, the partitions begin anew. */
+  /** Reinitializes the lost partitions if an administrator has confirmed exactly the current data loss. */
   acceptLoss(view: PlanView): void {
     const loss = this.isAccepting ? null : findAcceptableLoss(view);
     if (loss === null || !isAcceptedBy(loss, this.dependencies.acceptedLoss())) return;
@@ -82,7 +81,7 @@ export class RingEdits {
     });
   }
 
-  /** From now on workers write what the release before cannot read. */
+  /** Enables the latest data format. Afterwards workers write data that the previous release cannot read. */
   allowNewestFormat(): void {
     if (this.isAllowing) return;
     this.isAllowing = true;
@@ -100,7 +99,7 @@ export class RingEdits {
     });
   }
 
-  /** Writes what stands beside the record; the record stays as it is. */
+  /** Persists the ring metadata without changing the ring. */
   keepNotes(): void {
     this.document.queue({ apply: (current) => current, done: () => undefined });
   }
@@ -122,9 +121,7 @@ export class RingEdits {
   }
 }
 
-/**
- * The record with one learner added or dropped; null if the partition is not as it was when this was planned.
- */
+/** Returns the ring with a learner added or removed, or null if the partition has changed since planning. */
 function withLearner(record: RingRecord, change: LearnerChange, epoch: number): RingRecord | null {
   const current = record.partitions[change.partition];
   if (current?.epoch !== epoch || current.attempt !== epoch) return null;

@@ -1,13 +1,16 @@
 /**
- * The first ring of a store that is made from a backup. Where all workers say that they hold neither a ring
- * nor data, each is ordered to make a store from its part of the backup, beside the empty one that it runs
- * with. Nothing is served, and nothing is decided, until all of these are whole. Then one compare-and-swap
- * makes the ring, which names them and no others: whoever finds his own among them ends and starts with it.
+ * Creates the initial ring of a cluster that is restored from a backup.
  *
- *   look for the backup ─▶ each worker loads its part ─▶ the ring names the new stores ─▶ they are taken
+ * Once all workers report that they have neither a ring nor data, each is commanded to build a new local
+ * store from its part of the backup, alongside the empty store that it runs with. Nothing is served or
+ * decided until all new stores are complete. One compare-and-swap then creates the ring, which lists only
+ * these stores. A worker that finds its new store in the ring restarts with it.
  *
- * So an empty store cannot become a voter, whoever is killed when: what the ring names came into being with
- * its data. Each step follows from what the workers tell, so another controller goes on with it.
+ *   locate the backup ─▶ each worker loads its part ─▶ the ring lists the new stores ─▶ workers switch to them
+ *
+ * An empty store therefore cannot become a voter, no matter which process is killed when: every store in the
+ * ring was created with its data. Each step follows from the workers' reports, so another controller can
+ * resume the restore.
  */
 import { parseInstant } from '../../backup/restorable.js';
 import { failureText, isPermanentFailure, isSameOrder } from '../../backup/restore-message.js';
@@ -27,22 +30,22 @@ export type RestoreStep = { type: 'wait'; awaited: string } | { type: 'create'; 
 interface Plan {
   backup: FoundBackup;
   epoch: number;
-  /** Names the workers, and not their stores yet. */
+  /** The planned ring. It lists the workers, but not yet their new stores. */
   ring: RingRecord;
   orders: ReadonlyMap<WorkerId, RestoreOrder>;
-  /** The workers that it was made for. */
+  /** Comma-separated IDs of the workers that the plan was computed for. */
   workers: string;
 }
 
 interface Answer extends RestoreReport {
-  /** Of the run that gave it. */
+  /** ID of the worker boot that sent the response. */
   runId: string;
 }
 
 const askEveryMs = 1_000;
-/** A clock may be so far behind the one that the backup was made by. */
+/** Tolerance by which the controller's clock may be behind the backup's completion time. */
 const clockSlackMs = 60_000;
-/** What was begun longer ago is begun anew: the lost store may have gone on since. */
+/** A restore that started longer ago is restarted, because the original cluster may have run on since. */
 const epochsPerDay = 86_400 * epochsPerSecond;
 
 export class RingFromBackup {
@@ -52,7 +55,7 @@ export class RingFromBackup {
   private requestId = 0;
 
   constructor(
-    /** A `WantedRestore` as JSON. */
+    /** The restore source: a `WantedRestore` as JSON. */
     private readonly wanted: string,
     private readonly shape: ClusterShape,
     private readonly workers: WorkerDirectory,
@@ -64,7 +67,7 @@ export class RingFromBackup {
     this.answers.set(worker, { ...report, runId });
   }
 
-  /** To be called while there is no ring document, and no worker holds data. */
+  /** Advances the restore. Call it while there is no persisted ring and no worker has data. */
   step(now: number, wall: number): RestoreStep {
     const expected = this.workers.all().filter((facts) => facts.expected !== null);
     const silent = expected.filter((facts) => !facts.complete || facts.liveness !== 'alive');
@@ -103,15 +106,16 @@ export class RingFromBackup {
     }
   }
 
-  /** Of its present run alone. */
+  /** Returns the worker's latest response, or null if its current boot has not responded. */
   private answerOf({ id, runId }: WorkerFacts): Answer | null {
     const answer = this.answers.get(id);
     return answer?.runId === runId ? answer : null;
   }
 
   /**
-   * What has been begun goes on, also what another controller ordered meanwhile: of two, the newer. A
-   * sentence where a person has to put something right first.
+   * Returns the restore plan. A restore that has already started is resumed, even if another controller
+   * ordered it, and the newer of two wins. Returns a status message instead if there can be no plan yet, for
+   * example because the clock must be fixed.
    */
   private planFor(expected: readonly WorkerFacts[], answers: readonly Answer[], wall: number): Plan | string {
     const workers = expected.map(({ id }) => id).join();
@@ -166,7 +170,9 @@ export class RingFromBackup {
   }
 }
 
-/** As if all stores had been synced in one epoch: the first real configuration comes about like any other. */
+/**
+ * Builds the ring as if all stores had been synced in one epoch. A regular failover then elects primaries.
+ */
 function ringOf({ ring, epoch }: Plan, stores: ReadonlyMap<WorkerId, string>): RingRecord {
   const partitions = ring.partitions.map(({ voters: wanted }) => {
     const voters = wanted.map(({ id }) => ({ id, storeId: stores.get(id) ?? '' }));

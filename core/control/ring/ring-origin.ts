@@ -1,6 +1,6 @@
 /**
- * Where the ring comes from when the ring store has none, or an older copy of it: made for a new cluster, or
- * adopted from the workers of an old one.
+ * Produces a ring when the ring store has none or only an outdated copy: by bootstrapping a new cluster,
+ * restoring from a backup, or recovering the ring from the workers.
  */
 import type { WorkerReportOf } from '../../protocol/control-message.js';
 import type { Limits } from '../../limits.js';
@@ -24,9 +24,9 @@ interface OriginOptions {
   shape: ClusterShape;
   home: string;
   limits: Limits;
-  /** The code by which a person accepts a loss; '' if none was given. */
+  /** Returns the token that confirms data loss, or '' if none is set. */
   acceptedLoss: () => string;
-  /** A `WantedRestore` as JSON, where a new store is to be made from a backup; '' where it begins empty. */
+  /** A `WantedRestore` as JSON from which to restore a new cluster, or '' to start empty. */
   restore: string;
 }
 
@@ -49,7 +49,7 @@ export class RingOrigin {
     this.fromBackup = restore === '' ? null : new RingFromBackup(restore, shape, workers, emit);
   }
 
-  /** What was answered stands for one loss of the document alone. */
+  /** Starts a fresh recovery, because worker responses are valid for only one loss of the ring. */
   private nextRecovery(): RingRecovery {
     this.losses += 1;
     const { shape, home, limits, acceptedLoss } = this.options;
@@ -58,12 +58,12 @@ export class RingOrigin {
     return new RingRecovery(options, this.workers, this.losses, this.emit);
   }
 
-  /** What a person may accept so that there is a ring again. */
+  /** The data loss that an administrator can confirm to recover the ring, or null if there is none. */
   get loss(): AcceptableLoss | null {
     return this.document.absent ? this.recovery.loss : null;
   }
 
-  /** The document is there, whoever made it: what was answered before stands for nothing any more. */
+  /** Records that the ring exists, regardless of who created it, and discards earlier recovery responses. */
   found(): void {
     if (this.recovery.isUnderWay) this.recovery = this.nextRecovery();
   }
@@ -72,7 +72,7 @@ export class RingOrigin {
     this.recovery.answered(worker, reply);
   }
 
-  /** Answers what is awaited. */
+  /** Advances towards a ring, and returns a description of what it is waiting for. */
   step(now: number, wall: number): string {
     const { document, workers, fromBackup } = this;
     if (!document.quiet) return 'the ring store';

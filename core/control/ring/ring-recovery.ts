@@ -1,6 +1,6 @@
 /**
- * The ring document is gone, or an older copy has taken its place, but workers hold data. They are asked for
- * the newest ring that they stored, and for what their replicas have promised since.
+ * Recovers the ring from the workers when the persisted ring is missing or outdated but the workers have
+ * data. It requests each worker's latest stored ring, and the promises that its replicas have made since.
  */
 import type { WorkerReportOf } from '../../protocol/control-message.js';
 import { WireError } from '../../protocol/wire.js';
@@ -19,8 +19,8 @@ import type { Adoption, RingHolder } from './ring-adoption.js';
 export type RecoveryStep =
   | { type: 'wait'; awaited: string }
   /**
-   * Its version and counter are the highest that were seen anywhere. `homes`: others that its holders had.
-   * `accepted`: what a person has given up for it.
+   * Adopt this ring. Its version and epoch counter are the highest seen anywhere. `homes` lists the previous
+   * deployment IDs of its stores, and `accepted` is the confirmed data loss, if any.
    */
   | { type: 'adopt'; record: RingRecord; homes: string[]; accepted: AcceptableLoss | null };
 
@@ -28,13 +28,13 @@ export interface RecoveryOptions {
   shape: ClusterShape;
   home: string;
   replacementDelayMs: number;
-  /** The code by which a person accepts a loss; '' if none was given. */
+  /** Returns the token that confirms data loss, or '' if none is set. */
   acceptedLoss: () => string;
 }
 
 interface Answer extends Pick<RingHolder, 'id' | 'storeId' | 'ring'> {
   highestEpoch: number;
-  /** Complete reports that had come before: only a later one tells what was promised by now. */
+  /** Number of complete reports received before this response. Only a later one has the current promises. */
   reportsBefore: number;
   replicas: RingHolder['replicas'] | null;
 }
@@ -46,13 +46,13 @@ export class RingRecovery {
   private askedAt = -Infinity;
   private unreadable = '';
   private since: number | null = null;
-  /** What a person may accept; null while there is hope, or nothing is missing. */
+  /** The data loss that an administrator can confirm. Null if nothing is missing or it may still return. */
   loss: AcceptableLoss | null = null;
 
   constructor(
     private readonly own: RecoveryOptions,
     private readonly workers: WorkerDirectory,
-    /** Differs from that of any recovery before: what was answered stands for one loss alone. */
+    /** Unique per recovery, because responses are valid for only one loss of the ring. */
     private readonly requestId: number,
     private readonly emit: Emit,
   ) {}
@@ -78,7 +78,10 @@ export class RingRecovery {
   }
 
   /**
-   * `seen`: the highest version and epoch that any report told. `outdated`: the copy in the document's place.
+   * Returns the next recovery step.
+   *
+   * @param outdated - The outdated copy in the ring store, or null if the ring is missing.
+   * @param seen - The highest version and epoch in any worker report.
    */
   step(outdated: RingRecord | null, seen: HighestSeen, now: number): RecoveryStep {
     const expected = this.workers.all().filter((facts) => facts.expected !== null);
@@ -109,7 +112,7 @@ export class RingRecovery {
     return findAdoptionLoss(adoption, { workers, now, since, replacementDelayMs });
   }
 
-  /** None while it is not known whose word it is. */
+  /** Converts a response to a `RingHolder`. The result is empty until its store and replicas are reported. */
   private holderOf({ id, storeId, ring, replicas }: Answer): RingHolder[] {
     const facts = this.workers.get(id);
     if (replicas === null || facts?.storeId !== storeId || facts.store === null) return [];
@@ -122,7 +125,10 @@ export class RingRecovery {
     return answer !== undefined && this.holderOf(answer).length > 0;
   }
 
-  /** Promises that are made later can lead to nothing: there is no document to commit to. */
+  /**
+   * Takes a snapshot of the worker's replicas. Later promises cannot matter, as there is no ring to commit
+   * to.
+   */
   private takeReplicas(answer: Answer): void {
     const facts = this.workers.get(answer.id);
     if (answer.replicas !== null || facts?.storeId !== answer.storeId || !facts.complete) return;
@@ -139,7 +145,7 @@ export class RingRecovery {
     }
   }
 
-  /** Data, but no ring anywhere that says whose it is: a person has to look. */
+  /** Handles data without any ring that identifies its cluster. An administrator must investigate. */
   private withoutRing(): RecoveryStep {
     const written = this.workers
       .all()
@@ -162,7 +168,7 @@ export class RingRecovery {
   }
 }
 
-/** Without a document there is nothing to hold it against but the bound of all. */
+/** Without a ring, an epoch can be validated only against the absolute upper bound. */
 function isPossible(epoch: number): boolean {
   return isPossibleEpoch(epoch, 0, 0);
 }

@@ -1,6 +1,6 @@
 /**
- * The cluster as a person wants to see it: every worker, the state of the partitions in numbers, and one
- * sentence that says what is being done or awaited.
+ * Builds the human-readable cluster status: the state of each worker, partition counts, and a message that
+ * describes what the controller is doing or waiting for.
  */
 import { httpUrl } from '../../address.js';
 import { safeReplicationFactor } from '../../ring/replication-factor.js';
@@ -30,7 +30,7 @@ export interface WorkerStatus {
   replicas: number;
   learners: number;
   diskFull: boolean;
-  /** Stores that lie beside the one in use. */
+  /** Quarantined local stores on this worker. */
   putAside: PutAsideTotals;
 }
 
@@ -38,23 +38,25 @@ export interface PartitionCounts {
   total: number;
   fullyReplicated: number;
   underReplicated: number;
-  /** Clients can use none of its keys: too few workers are there, or no replica may become primary. */
+  /** Unavailable partitions: too few of their workers are up, or no replica is eligible as primary. */
   withoutQuorum: number;
-  /** Kept by fewer than three workers, whatever was asked for, and in whatever state. */
+  /** Partitions with fewer than three replicas, regardless of the configured factor and of their state. */
   fewCopies: number;
   moving: number;
-  /** Counted as under-replicated too: changed as planned, and not yet seen in sync. Nothing is lost. */
+  /**
+   * Under-replicated partitions that are not yet reported in sync after a planned change. No data is lost.
+   */
   settling: number;
 }
 
-/** What no disk can bring back, for a person to decide about. */
+/** Data loss that no remaining disk can repair, and that an administrator must decide on. */
 export interface LossStatus {
-  /** With it a person accepts just this loss. */
+  /** Token that confirms exactly this loss. */
   code: string;
   partitions: number[];
-  /** Of these partitions nothing is left at all. */
+  /** Partitions of which no data remains. */
   emptyPartitions: number[];
-  /** What would be lost, and which workers to bring back instead, if that can be done. */
+  /** Message that describes the loss, and which workers to recover instead if possible. */
   text: string;
 }
 
@@ -68,7 +70,7 @@ export interface ClusterStatus {
   workers: WorkerStatus[];
   partitions: PartitionCounts;
   acceptableLoss: LossStatus | null;
-  /** The earliest release that can take over; null while there is no ring that says so. */
+  /** The earliest release to which the cluster can be rolled back, or null if there is no ring. */
   rollbackTo: string | null;
   /** The configuration that running workers reject. Omitted if there is none. */
   rejectedConfiguration?: { worker: WorkerId; kind: ConfigurationKind }[];
@@ -106,7 +108,7 @@ function workerStatuses(record: RingRecord | null, workers: WorkerDirectory): Wo
 
 function stateWord(facts: WorkerFacts | undefined, hasRing: boolean): WorkerStatus['state'] {
   if (facts === undefined || facts.liveness === 'unknown') return 'starting';
-  // Before the first ring, one that was never heard of is not up yet.
+  // Before the first ring, a worker that has never sent a heartbeat is still starting.
   if (facts.liveness === 'dead') return hasRing || facts.missed ? 'lost' : 'starting';
   if (facts.liveness === 'suspected') return 'suspected';
   if (facts.leaving || facts.expected?.wish === 'restart') return 'leaving';
@@ -129,7 +131,7 @@ function countRoles(record: RingRecord | null) {
   return counts;
 }
 
-/** Of a partition that is in the ring; it may be moving besides. */
+/** Replication state of a partition. It is independent of whether the partition is moving. */
 export type PartitionState = 'fullyReplicated' | 'underReplicated' | 'withoutQuorum';
 
 export function partitionState(view: PlanView, partition: number): PartitionState {
@@ -140,12 +142,12 @@ export function partitionState(view: PlanView, partition: number): PartitionStat
   return isFull ? 'fullyReplicated' : 'underReplicated';
 }
 
-/** Workers that keep it; one that is away for a moment still does. */
+/** Returns the number of voters that still have the partition, including those that are briefly down. */
 function copiesOf(view: PlanView, record: PartitionRecord): number {
   return record.voters.filter((voter) => lossOf(view, voter) === '').length;
 }
 
-/** Being reconfigured, or filling a new replica. */
+/** Returns whether the partition is being reconfigured or is building a new replica. */
 export function isMoving(view: PlanView, partition: number): boolean {
   return view.isBusy(partition) || (view.record.partitions[partition]?.learners.length ?? 0) > 0;
 }
@@ -161,8 +163,8 @@ export const noPartitions: Readonly<PartitionCounts> = {
 };
 
 /**
- * A partition can be moving and fully replicated, or under-replicated, at once; the other three exclude each
- * other.
+ * Counts partitions by state. `fullyReplicated`, `underReplicated` and `withoutQuorum` are mutually
+ * exclusive, and the other counts overlap with them.
  */
 function partitionCounts(view: PlanView): PartitionCounts {
   const counts = { ...noPartitions };
@@ -178,7 +180,7 @@ function partitionCounts(view: PlanView): PartitionCounts {
   return counts;
 }
 
-/** What would bring back the partitions that cannot be used, the names of those who are away first. */
+/** Describes what unavailable partitions are waiting for. `names` lists the unreachable workers. */
 function awaitedQuorum(view: PlanView, names: string): string {
   const awaited: string[] = [];
   if (view.record.partitions.some((record) => !hasQuorum(view, record))) {
@@ -251,12 +253,12 @@ function phaseOf(
     const ids = draining.map((worker) => worker.id).join(', ');
     return { phase: `draining ${ids}`, awaited: 'other workers with room for its replicas' };
   }
-  // All that was asked for is there, and is not enough to be called safe.
+  // All configured replicas exist, but there are too few to be safe.
   if (counts.fewCopies > 0) return { phase: fewCopiesPhase(record.replicationFactor), awaited: 'nothing' };
   return { phase: 'fully replicated', awaited: 'nothing' };
 }
 
-/** `1 partition`, `2 partitions`. */
+/** Formats a count as `1 partition` or `2 partitions`. */
 export function partitionsText(count: number): string {
   return count === 1 ? '1 partition' : `${count} partitions`;
 }
@@ -280,7 +282,7 @@ export function statusOf(controllerView: ControllerView): ClusterStatus {
   return { ...status, ...rejectionsOf(view.workers) };
 }
 
-/** While there is no ring, or none that can be acted on. */
+/** Builds the status when there is no usable ring. */
 function statusWithoutRing(controllerView: ControllerView): ClusterStatus {
   const { shape, record, workers, halted, awaited } = controllerView;
   const acceptableLoss = lossStatus(controllerView.loss);

@@ -1,6 +1,6 @@
 /**
- * What the controller sees at one moment, handed to whoever makes a view of it: status, metrics, the live
- * page. To be looked at only, and at once: the parts are the controller's own.
+ * The controller's state at one moment, as input for the status endpoint, metrics and the status page. It
+ * references live controller objects, so it must be read immediately and never modified.
  */
 import type { RingRecord } from '../../ring/ring-record.js';
 import type { AcceptableLoss } from '../planning/acceptable-loss.js';
@@ -10,23 +10,25 @@ import type { WorkerDirectory } from '../workers/worker-directory.js';
 
 export interface ControllerView {
   now: number;
-  /** Of the first ring, while there is none. */
+  /** Topology of the initial ring, for use until a ring exists. */
   shape: { clusterId: string; partitionCount: number; replicationFactor: number };
   record: RingRecord | null;
-  /** There is no ring document, which is certain. */
+  /** Whether the ring store is known to have no ring. */
   isAbsent: boolean;
-  /** Of the ring's notes, see `core/ring/ring-notes.ts`; '' if they do not say. */
+  /**
+   * The cluster incarnation from the ring metadata (`core/ring/ring-notes.ts`), or '' if none is recorded.
+   */
   life: string;
-  /** Grows with each loss of data that a person accepts; 0 where there was none. */
+  /** Timeline number. It increases with each confirmed data loss, and is 0 if there was none. */
   branch: number;
-  /** Null while there is no ring, or none that can be acted on. */
+  /** The planner input, or null if there is no usable ring. */
   view: PlanView | null;
   workers: WorkerDirectory;
-  /** Why nothing is done any more until a person has acted; '' if it is. */
+  /** Reason why the controller has halted until an administrator intervenes, or '' if it is running. */
   halted: string;
-  /** What a ring still waits for. */
+  /** Describes what the controller is waiting for before it has a ring. */
   awaited: string;
-  /** What a person may accept so that there is a ring again; null if there is one, or hope. */
+  /** The data loss that an administrator can confirm to recover the ring, or null if there is none. */
   loss: AcceptableLoss | null;
   batches: readonly Reconfiguration[];
 }

@@ -1,6 +1,6 @@
 /**
- * What is going on, for a person: reconfigurations under way, replicas that are being filled, and lost
- * workers whose replicas will be rebuilt elsewhere, with how far each has come.
+ * Summarizes work in progress for display: reconfigurations, replicas being built, and dead workers whose
+ * replicas will be rebuilt elsewhere, each with its progress.
  */
 import type { WorkSnapshot } from '../../snapshot/cluster-snapshot.js';
 import type { WorkerId } from '../../ring/ring-record.js';
@@ -16,7 +16,7 @@ export function ongoingWork(view: PlanView, batches: readonly Reconfiguration[])
 
 const nothingKnown = { done: 0, elapsedMs: null, remainingMs: null, lagEntries: 0 };
 
-/** Those of one kind together: a person sees one failover, in however many batches. */
+/** Merges batches of the same kind, so that the user sees one failover however many batches it has. */
 function reconfigurations(view: PlanView, batches: readonly Reconfiguration[]): WorkSnapshot[] {
   const works = new Map<string, WorkSnapshot>();
   for (const batch of batches) {
@@ -63,7 +63,7 @@ function absences(view: PlanView): WorkSnapshot[] {
     if (liveness !== 'dead' || deadAt === null) continue;
     const partitions = view.record.partitions.filter(({ voters }) => voters.some((voter) => voter.id === id));
     if (partitions.length === 0) continue;
-    // Whole seconds: it lasts long enough for that, and the snapshot changes less often.
+    // Round down to seconds, which is precise enough and makes the snapshot change less often.
     const elapsedMs = Math.floor((view.now - deadAt) / 1_000) * 1_000;
     const remainingMs = Math.max(0, replacementDelayMs - elapsedMs);
     works.push({

@@ -1,6 +1,6 @@
 /**
- * One line for what came to an end together: a failover of 64 partitions is committed at once, and is to be
- * read as one reconfiguration, not as 64.
+ * Groups reconfiguration outcomes into log events, so that a failover of 64 partitions that is committed at
+ * once produces one line instead of 64.
  */
 import type { TaskOutcome } from '../task.js';
 
@@ -27,7 +27,7 @@ export class OutcomeEvents {
     group.tookMs = Math.max(group.tookMs, tookMs);
   }
 
-  /** Of everything since the last call. `tookMs` is that of the partition that took longest. */
+  /** Returns the events since the last call. `tookMs` is the duration of the slowest partition. */
   take(): OutcomeEvent[] {
     const notes = [...this.groups.values()].map(({ outcome, partitions, tookMs }): OutcomeEvent => {
       const { task, done, reason, epoch } = outcome;
@@ -46,7 +46,7 @@ export class OutcomeEvents {
   }
 }
 
-/** `0-2,5,8-9` */
+/** Formats numbers as sorted ranges, such as `0-2,5,8-9`. */
 export function rangesText(numbers: readonly number[]): string {
   const sorted = [...numbers].sort((a, b) => a - b);
   const ranges: string[] = [];

@@ -1,6 +1,7 @@
 /**
- * What the controller remembers of partitions for people to look at: how their reconfigurations ended, which
- * cannot be used, and which have only not been seen in sync yet. No decision is taken from any of it.
+ * Tracks partition health for status reporting: the outcomes of reconfigurations, which partitions are
+ * unavailable, and which are merely not yet reported in sync. It also determines for which partitions unsafe
+ * recovery is offered.
  */
 import type { PlanView } from '../planning/plan-view.js';
 import type { TaskOutcome } from '../task.js';
@@ -21,7 +22,11 @@ export class PartitionWatch {
   private quorumNotes: QuorumNote[] = [];
   private withoutQuorum = 0;
 
-  /** To be called with each pass of planning. `absent`: partitions that lack a majority, and why. */
+  /**
+   * Updates the state. Call it in every planning pass.
+   *
+   * @param absent - The partitions that lack a majority, with the reason.
+   */
   look(view: PlanView, absent: ReadonlyMap<number, string>): void {
     this.settling.look(view);
     this.unserved.look(view);
@@ -61,7 +66,7 @@ export class PartitionWatch {
     return this.unserved.hasLostData(partition);
   }
 
-  /** Of everything since the last call. */
+  /** Returns the events to log since the last call. */
   take(): (QuorumNote | OutcomeEvent)[] {
     return [...this.quorumNotes.splice(0), ...this.outcomeEvents.take()];
   }

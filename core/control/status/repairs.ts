@@ -1,13 +1,13 @@
-/** What is left to do until the placement is as desired, in replicas: for people to look at. */
+/** Counts the replicas that must still be created or moved to reach the desired placement, for display. */
 import type { PlanView } from '../planning/plan-view.js';
 import { lossOf } from '../planning/plan-replacement.js';
 
 export interface Repairs {
-  /** To be made anew: their workers or stores are gone, or there are too few. */
+  /** Replicas to be rebuilt, because their worker or store is gone or the partition has too few. */
   missing: number;
-  /** Whole where they are, and desired elsewhere. */
+  /** Intact replicas that the desired placement puts on another worker. */
   misplaced: number;
-  /** Being filled. */
+  /** Learners that are being built. */
   joining: number;
   corrupt: number;
 }

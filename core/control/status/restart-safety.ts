@@ -1,7 +1,7 @@
 /**
- * "May this worker be restarted now?": the question before every maintenance. The operator asks it before
- * it restarts a pod, and people before they do. One worker goes at a time, and none while anything else is
- * wrong.
+ * Determines whether a worker can be restarted safely. The operator checks this before it restarts a pod, and
+ * administrators check it before maintenance. Only one worker may be down at a time, and only while the rest
+ * of the cluster is healthy.
  */
 import type { RestartSnapshot } from '../../snapshot/cluster-snapshot.js';
 import { commitQuorum } from '../../ring/ring-record.js';
@@ -18,10 +18,10 @@ export interface RestartSafety extends RestartSnapshot {
 
 type Known = Pick<WorkerStatus, 'id' | 'state'>;
 
-/** They serve nobody, or are about to end: nothing goes with them. */
+/** States in which a worker is not serving or is about to stop, so restarting it loses nothing. */
 const awayStates: ReadonlySet<WorkerStatus['state']> = new Set(['starting', 'lost', 'leaving']);
 
-/** What has to be put right before one more worker may go, as others are; '' if nothing has. */
+/** Describes what to wait for before another worker may stop, given the `others`. Returns '' if nothing. */
 export function awaitedBeforeRestart(others: readonly Known[], isFullyReplicated: boolean): string {
   for (const { id, state } of others) {
     if (state === 'starting') return `the first word of ${id}`;
@@ -30,7 +30,7 @@ export function awaitedBeforeRestart(others: readonly Known[], isFullyReplicated
   return isFullyReplicated ? '' : 'all partitions to be fully replicated';
 }
 
-/** An answer for each worker that is known. */
+/** Returns the restart safety of every known worker. */
 export function restartSafety(
   controllerView: ControllerView,
   { workers, partitions }: ClusterStatus = statusOf(controllerView),
@@ -54,7 +54,7 @@ function reasonOf(awaited: string, withoutQuorum: number): string {
   return withoutQuorum === 0 ? `wait for ${awaited}` : `wait for ${awaited}; ${lost}`;
 }
 
-/** For each worker, how many partitions can be used now and could not without it. */
+/** Counts, for each worker, the available partitions that would lose their quorum without it. */
 function partitionsInNeed(view: PlanView): Map<WorkerId, number> {
   const needed = new Map<WorkerId, number>();
   view.record.partitions.forEach((record, partition) => {
@@ -66,7 +66,7 @@ function partitionsInNeed(view: PlanView): Map<WorkerId, number> {
   return needed;
 }
 
-/** Right after a change its primary has not told of everyone yet. */
+/** Assumes that a voter is in sync right after a change, when the primary has not yet reported on it. */
 function isInSync(view: PlanView, partition: number, voter: Identity): boolean {
   const report = servingReport(view, partition);
   if (report === null || view.isSettling(partition)) return true;

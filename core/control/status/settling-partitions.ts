@@ -1,22 +1,27 @@
 /**
- * Since when partitions have not been seen in sync, although all their workers are there. Right after a
- * planned change this is only because the new primary has not told of it yet, or because the third replica is
- * a few messages behind: nothing has been lost, and nobody needs to hear of it. After a loss it is the truth.
+ * Tracks how long partitions have not been reported in sync although all their workers are up.
+ *
+ * Right after a planned change this only means that the new primary has not reported yet, or that the third
+ * replica is a few messages behind, which is not worth reporting. After a replica was lost, the partition
+ * really is under-replicated.
  */
 import { isCorrupt, isHealthy, presentVoters, servingReport } from '../planning/plan-view.js';
 import type { PlanView } from '../planning/plan-view.js';
 
-/** Some heartbeats: until the next one tells, and one that was lost. */
+/** Grace period, in heartbeats. It covers the wait for the next heartbeat, plus a lost one. */
 const settleHeartbeats = 3;
 
 export class SettlingPartitions {
-  /** -Infinity: a replica was missing since it was in sync last, and it must be seen in sync again. */
+  /**
+   * Time since which each partition has not been in sync. -Infinity means that a replica has been missing
+   * since then, so there is no grace period.
+   */
   private readonly unevenSince = new Map<number, number>();
-  /** Since when nobody has served them, with no change of them under way. */
+  /** Time since which each partition has had neither a serving primary nor a reconfiguration in progress. */
   private readonly silentSince = new Map<number, number>();
   private settleMs = 0;
 
-  /** To be called with each pass of planning. */
+  /** Updates the state. Call it in every planning pass. */
   look(view: PlanView): void {
     this.settleMs = settleHeartbeats * view.limits.heartbeatMs;
     for (const partition of view.record.partitions.keys()) {
@@ -29,18 +34,20 @@ export class SettlingPartitions {
     }
   }
 
-  /** Not in sync, yet nothing of it was missing since it was. */
+  /**
+   * Returns whether the partition is within the grace period, with no replica missing since it was in sync.
+   */
   isSettling(partition: number, now: number): boolean {
     return now - (this.unevenSince.get(partition) ?? now) < this.settleMs;
   }
 
-  /** Not served, as far as its primary has told: it has had no time to. */
+  /** Returns whether the primary may simply not have had time to report that it is serving. */
   isAboutToServe(partition: number, now: number): boolean {
     return now - (this.silentSince.get(partition) ?? now) < this.settleMs;
   }
 }
 
-/** As many voters as there should be, all there, and none with a broken table. */
+/** Returns whether the partition has the full number of voters, all up and none with a corrupt table. */
 export function isWhole(view: PlanView, partition: number): boolean {
   const record = view.record.partitions[partition];
   if (record === undefined || record.epoch === 0) return false;

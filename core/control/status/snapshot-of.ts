@@ -1,6 +1,6 @@
 /**
- * The status of the cluster as the controller sees it, at one moment. Whoever sends it puts in what the
- * controller has no part in: the disks, the latency of writes and the events.
+ * Builds the controller's part of a cluster snapshot for the status page. The caller adds what the state
+ * machine does not track: disks, write latency and events.
  */
 import type {
   ClusterHead,
@@ -70,7 +70,7 @@ function headOf(
   return { ...head, condition, counts: status.partitions, ...wordsOf(partitions, condition) };
 }
 
-/** Where the snapshot knows better what is going on than the status does. */
+/** Overrides the status message where the snapshot has more specific information. */
 function wordsOf(
   partitions: PartitionSnapshot[],
   condition: Condition,
@@ -83,7 +83,7 @@ function wordsOf(
   return unheard ? listening : {};
 }
 
-/** A controller that has just started knows the ring before it has heard of anyone. */
+/** A controller that has just started has read the ring, but has not received any heartbeats yet. */
 const listening = { phase: 'listening', awaited: 'the first reports of the workers' };
 
 interface Lag {
@@ -91,7 +91,7 @@ interface Lag {
   entries: number;
 }
 
-/** For each worker how its replicas lag, as the primaries that serve tell. */
+/** Returns the replication lag of each worker, as reported by the serving primaries. */
 function lagsOf(view: PlanView): Map<WorkerId, Lag> {
   const lags = new Map<WorkerId, Lag>();
   for (const partition of view.record.partitions.keys()) {
@@ -145,8 +145,8 @@ function partitionSnapshots(
 }
 
 /**
- * In a planned change the primary pauses its writes for a moment, and nobody serves: no failure, as long
- * as all that shall be there are.
+ * Returns the state of a partition in a planned change. The primary briefly pauses writes, which does not
+ * count as a failure as long as all voters are up.
  */
 function stateWhilePaused(view: PlanView, record: PartitionRecord): PartitionSnapshot['state'] {
   const present = presentVoters(view, record).length;
@@ -173,7 +173,9 @@ function stateOf(view: PlanView, record: PartitionRecord, partition: number): Pa
   return record.voters.length < safeReplicationFactor ? 'few' : 'full';
 }
 
-/** It may be well: this controller has not heard all of it yet. */
+/**
+ * Returns whether the worker's state is unknown, because this controller has no complete report from it yet.
+ */
 function isUnheard(view: PlanView, id: WorkerId): boolean {
   const facts = view.workers.get(id);
   if (facts === undefined || facts.liveness === 'unknown') return true;

@@ -1,24 +1,24 @@
 /**
- * Partitions that nobody can use although enough of their workers are there: no replica may become primary,
- * or the one that is reaches no majority. Clients get 503, so people are told of it as of a missing quorum;
- * but not during a failover, which is over before anybody could act.
+ * Tracks partitions that are unavailable although enough of their workers are up: no replica is eligible as
+ * primary, or the primary cannot reach a majority. Clients receive 503, so this is reported like a lost
+ * quorum, except during a normal failover, which finishes before an administrator could react.
  */
 import { servingReport } from '../planning/plan-view.js';
 import type { PlanView } from '../planning/plan-view.js';
 import { reachesQuorum } from '../planning/reachability.js';
 import type { TaskOutcome } from '../task.js';
 
-/** From the moment that a loss is confirmed a failover takes one to two seconds. */
+/** Delay before reporting. A failover takes one to two seconds once the failure is confirmed. */
 const failoverMs = 10_000;
-/** One that has failed says why; the next try of a mere delay is through by then. */
+/** Shorter delay after a failed failover, whose reason is known. A transient failure is retried by then. */
 const failedFailoverMs = 3_000;
 
 export class UnservedPartitions {
   private readonly since = new Map<number, number>();
-  /** Why the last try to give a partition a primary came to nothing. */
+  /** Reason why the last reconfiguration of each partition failed. */
   private readonly failures = new Map<number, Pick<TaskOutcome, 'reason' | 'lostData'>>();
 
-  /** To be called with each pass of planning. */
+  /** Updates the state. Call it in every planning pass. */
   look(view: PlanView): void {
     view.record.partitions.forEach((record, partition) => {
       if (servingReport(view, partition) === null || !reachesQuorum(view, record)) {
@@ -35,7 +35,7 @@ export class UnservedPartitions {
     else this.failures.set(task.partition, { reason, lostData });
   }
 
-  /** Why it cannot be used; '' while it can, or while a failover would not be over yet. */
+  /** Returns why the partition is unavailable, or '' if it is available or may still be failing over. */
   reasonOf(partition: number, now: number): string {
     const forMs = now - (this.since.get(partition) ?? now);
     const failure = this.failures.get(partition);

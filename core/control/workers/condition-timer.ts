@@ -1,6 +1,6 @@
 /**
- * For how long conditions have held without a gap, counted over the controller's planning passes. A condition
- * that is not asked about in a pass has ended.
+ * Measures how long conditions have held continuously across the controller's planning passes. A condition
+ * that is not queried during a pass is reset.
  */
 export class ConditionTimer {
   private readonly since = new Map<string, number>();
@@ -13,12 +13,12 @@ export class ConditionTimer {
     return now - since;
   }
 
-  /** Nothing was asked about in the last pass. */
+  /** Whether no condition was queried in the last pass. */
   get isEmpty(): boolean {
     return this.since.size === 0;
   }
 
-  /** Ends a pass. */
+  /** Ends a pass, and resets the conditions that were not queried in it. */
   sweep(): void {
     for (const key of this.since.keys()) {
       if (!this.touched.has(key)) this.since.delete(key);

@@ -1,6 +1,6 @@
 /**
- * What a controller counts for people to look at. No decision is taken from any of it, and it may outlive one
- * controller machine, to go on with the next.
+ * The controller's stats. They are used only for metrics, never for decisions, and can be carried over from
+ * one controller state machine to the next.
  */
 import { Distribution, durationBuckets } from '../../distribution.js';
 import type { RingRecord, WorkerId } from '../../ring/ring-record.js';
@@ -18,9 +18,9 @@ interface EndedRun {
 }
 
 export class ControlMeasurements {
-  /** From the last sign of life of the primary. */
+  /** Failover duration in seconds, measured from the last contact with the old primary. */
   readonly failover = new Distribution(durationBuckets);
-  /** Counted from the beginning of the task. */
+  /** Reconfiguration duration in seconds, measured from the start of the task. */
   readonly reconfiguration = perKind(() => new Distribution(durationBuckets));
   readonly done = perKind(() => 0);
   readonly failed = perKind(() => 0);
@@ -28,9 +28,9 @@ export class ControlMeasurements {
   misplacedPlaced = 0;
   suspected = 0;
   lost = 0;
-  /** The last run of each worker whose stream broke, and when it did. */
+  /** For each worker, the last boot whose connection closed, and when it did. */
   private readonly ended = new Map<WorkerId, EndedRun>();
-  /** Since when partitions that wait for a failover have had no primary. */
+  /** Time since which each partition that is failing over has had no primary. */
   private readonly downSince = new Map<number, number>();
 
   streamEnded({ id, storeId, bootCount }: WorkerFacts, now: number): void {
@@ -38,7 +38,7 @@ export class ControlMeasurements {
     this.ended.set(id, { storeId, bootCount, at: now });
   }
 
-  /** `record`: the ring in which they are to be reconfigured. */
+  /** Records the start of tasks. `record` is the ring that they were planned on. */
   tasksBegan(tasks: readonly Task[], record: RingRecord, workers: WorkerDirectory, now: number): void {
     for (const { kind, partition } of tasks) {
       const primary = record.partitions[partition]?.primary;

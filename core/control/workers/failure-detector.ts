@@ -1,14 +1,16 @@
 /**
- * Tells the dead from the slow. Silence, a broken stream, the platform's word and the peers' complaints are
- * suspicions; a direct probe confirms them: refused is dead at once, silence is dead after several probes,
- * and then only if no other worker has heard the suspect either (it is asked for through them).
+ * Distinguishes dead workers from slow ones. Missed heartbeats, a closed connection, a failed readiness check
+ * and peer reports raise a suspicion, which a direct probe then verifies. A refused connection means dead
+ * immediately. Timeouts mean dead after `probesMax` probes, unless the worker responds to a probe relayed by
+ * another worker.
  *
- *   unknown, alive --(silence, broken stream, complaint)--> suspected --(refused, silent n times)--> dead
- *      ^                                                       |                                      |
- *      +-------------------------- any word of it -------------+--------------------------------------+
+ *   unknown, alive --(missed heartbeats, disconnect, peer reports)--> suspected --(refused, timeouts)--> dead
+ *      ^                                                                  |                               |
+ *      +---------------------- any message from the worker ---------------+-------------------------------+
  *
- * Who hears nobody at all may be at fault itself, or its machine. What it declared dead meanwhile for silence
- * gets some time to be back once a first word comes through: failing over what serves well is the outage.
+ * If the controller receives nothing from any worker, the fault may be its own or its host's. Workers that it
+ * declared dead by timeout meanwhile get a grace period once the first message arrives, because failing over
+ * a healthy primary would itself cause an outage.
  */
 import type { Limits } from '../../limits.js';
 import { ControlMeasurements } from './control-measurements.js';
@@ -26,7 +28,7 @@ interface Suspicion {
 }
 
 const relaysMax = 2;
-/** After the first word of anybody, for the others that fell silent with it. */
+/** Grace period after the first message from any worker, for the others that became unresponsive with it. */
 const lateMs = 1_500;
 
 export class FailureDetector {
@@ -71,7 +73,7 @@ export class FailureDetector {
     }
   }
 
-  /** A suspicion from elsewhere: the stream broke, the platform says not ready. */
+  /** Raises a suspicion and probes the worker, for example after a disconnect or a failed readiness check. */
   suspect(facts: WorkerFacts, now: number): void {
     if (facts.liveness === 'dead') return;
     let suspicion = this.suspicions.get(facts.id);
@@ -119,7 +121,9 @@ export class FailureDetector {
     this.sendThroughOthers(facts);
   }
 
-  /** A worker may come back to its peers and stay out of this controller's reach. */
+  /**
+   * Probes a dead worker through relays, because it may be reachable by its peers but not by the controller.
+   */
   private askThroughOthers(facts: WorkerFacts, now: number): void {
     if (now - (this.askedAt.get(facts.id) ?? -Infinity) < this.limits.suspicionMs) return;
     this.askedAt.set(facts.id, now);
@@ -133,7 +137,7 @@ export class FailureDetector {
     }
   }
 
-  /** Living workers that say they are connected to it. */
+  /** Returns up to `relaysMax` live workers that report a connection to this worker. */
   private relays(facts: WorkerFacts): WorkerId[] {
     const ids: WorkerId[] = [];
     for (const other of this.workers.all()) {
@@ -155,8 +159,8 @@ export class FailureDetector {
   }
 
   /**
-   * Every other living worker with a view of it lost it; a stream that just breaks and returns is no
-   * complaint.
+   * Returns whether all live peers that report on the worker, and at least two, have lost their connection to
+   * it. The worker must also have missed a heartbeat, so that a brief reconnect does not count.
    */
   private isComplainedOf(facts: WorkerFacts, now: number): boolean {
     let complaints = 0;
@@ -179,7 +183,7 @@ export class FailureDetector {
     facts.via = null;
     facts.replicas = new Map();
     facts.complete = false;
-    // One that was never heard of may just not be up yet.
+    // A worker that has never reported may simply not have started yet.
     facts.missed = facts.storeId !== '';
     const message = facts.missed ? 'worker lost' : 'worker not reached';
     if (facts.missed) this.measured.lost += 1;

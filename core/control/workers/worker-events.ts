@@ -1,6 +1,6 @@
 /**
- * What the controller learns of workers: whom the platform names, whose stream begins or ends, and what they
- * report. Each is told to the parts that go by it; the next plan draws the conclusions.
+ * Handles events about workers: changes to the expected set, opened and closed connections, and reports. It
+ * routes each event to the relevant components, and the next planning pass acts on the result.
  */
 import type { WorkerReport } from '../../protocol/control-message.js';
 import type { WorkerId } from '../../ring/ring-record.js';
@@ -61,11 +61,11 @@ export class WorkerEvents {
     const facts = workers.ensure(id, now);
     if (facts === undefined) return;
     if ('bootCount' in report && !isCurrent(facts, report.storeId, report.bootCount)) return;
-    // The last words of a stream that has closed do not bring a worker back.
+    // Late messages from a closed connection do not revive a dead worker.
     if (via !== null || facts.connected || facts.liveness !== 'dead') this.heardOf(facts, via, now);
     switch (report.type) {
       case 'heartbeat':
-        // What it changes is looked at together with what others tell.
+        // Plan on the next tick, so that changes from several workers are handled together.
         if (mergeHeartbeat(facts, report, now)) schedule.planWithNextTick();
         requests.askAgain(facts, now);
         return document.sawReplicas(facts, now);
@@ -98,7 +98,7 @@ export class WorkerEvents {
       case 'backup':
       case 'log':
       case 'keyRestore':
-        // Taken out of its wrapping, or to another place, before it comes here.
+        // These reports are unwrapped or routed elsewhere before they reach the state machine.
         return;
       case 'probed':
         identify(facts, report.storeId, report.bootCount);
