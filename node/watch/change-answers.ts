@@ -4,10 +4,9 @@
  */
 import type { ChangesOutcome, ChangesPart, ChangesQuestion } from '../../core/protocol/changes.js';
 import { logStart } from '../../core/protocol/changes.js';
+import { thresholds } from '../../core/thresholds.js';
 import type { Clock, LocalReplicas } from '../ports.js';
 
-/** Of one answer, about: it is one message. What does not fit is asked for again at once. */
-const answerBytesMax = 4 * 1024 * 1024;
 
 /** Maximum time for which partitions that are waiting for a quorum delay the results of other partitions. */
 const quorumWaitMs = 1_000;
@@ -100,7 +99,7 @@ export class ChangeAnswers {
       this.local.readChanges(partition, epoch, { after, bytesMax: waiting.bytesMax }, (outcome) => {
         if (after === null) waiting.confirmations -= 1;
         const part = partOf(partition, outcome, after === null);
-        if (part !== null && bytes < answerBytesMax) parts.push(part);
+        if (part !== null && bytes < thresholds.watchResponseBytes) parts.push(part);
         for (const entry of part?.entries ?? []) bytes += entry.length;
         settle();
       });

@@ -11,6 +11,7 @@ import type { Version } from '../../core/protocol/operation.js';
 import { decode, encode, WireError } from '../../core/protocol/wire.js';
 import { holds } from '../../core/rules.js';
 import type { WorkerId } from '../../core/ring/ring-record.js';
+import { thresholds } from '../../core/thresholds.js';
 import type { Questions } from '../coordinator/questions.js';
 import { routeToPrimary } from '../coordinator/route.js';
 import type { Clock, LocalReplicas } from '../ports.js';
@@ -21,7 +22,6 @@ export const changesKind = 'changes';
 const waitMs = 2_000;
 const answerMs = 1_500;
 const retryMs = 50;
-const partBytesMax = 256 * 1024;
 
 export interface ChangeFeedOptions {
   id: WorkerId;
@@ -158,7 +158,7 @@ export class ChangeFeed {
       const fed = this.fed.get(partition);
       if (fed !== undefined) Object.assign(fed, { question: number, askedWorker: worker });
     }
-    const question = { partitions, bytesMax: partBytesMax, waitMs };
+    const question = { partitions, bytesMax: thresholds.watchReadBytes, waitMs };
     const answered = (parts: readonly ChangesPart[] | null) => this.answered(number, partitions, parts);
     if (worker === id) return answers.answer(question, answered);
     const body = encode(changesQuestionCodec, question);

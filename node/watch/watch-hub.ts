@@ -18,8 +18,6 @@ import type { WatchRequest, WatchSink } from '../ports.js';
 import type { SharedFeed } from './subscription.js';
 import { WatchIndex } from './watch-index.js';
 
-/** In one turn of the event loop: clients that are told of something small. */
-const toldPerTurn = 100;
 /** To send so much takes as long as to send anything. */
 const bytesOfOne = 16 * 1024;
 /** Approximate memory overhead of a queued part. */
@@ -223,7 +221,7 @@ export class WatchHub implements SharedFeed {
 
   /** Delivers queued parts in order, and yields to the event loop when the budget is used up. */
   private tell(): void {
-    let left = toldPerTurn;
+    let left = thresholds.watchFanOut;
     while (left > 0) {
       if (this.delivery !== null) {
         left = this.deliver(this.delivery, left);
