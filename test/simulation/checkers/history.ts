@@ -6,7 +6,8 @@ import { present } from '../present.js';
 import type { Precondition, Version } from '../../../core/protocol/operation.js';
 
 export type WriteResult =
-  | { type: 'applied'; version: Version; created: boolean }
+  /** `created` is undefined if the client does not report it. */
+  | { type: 'applied'; version: Version; created?: boolean }
   | { type: 'preconditionFailed'; current: Version | null }
   /** A DELETE that found nothing. */
   | { type: 'absent' }

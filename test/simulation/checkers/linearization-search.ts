@@ -104,7 +104,7 @@ function writeStep(call: WriteCall, names: Map<string, string>): Step | null {
       return {
         ...step,
         apply: (state) => {
-          if (call.kind === 'put' && created !== (state === null)) return undefined;
+          if (call.kind === 'put' && created === (state !== null)) return undefined;
           if (call.kind === 'delete' && state === null) return undefined;
           return fits(state) ? after : undefined;
         },

@@ -193,8 +193,8 @@ class KeyChecker {
       const current = wasAbsent ? null : before.version;
       // Otherwise a write whose outcome is unknown may stand right before this one.
       if (this.firstUnknownAt > call.returnedAt) {
-        if (call.kind === 'put' && call.result.created !== wasAbsent) {
-          return `write ${call.id} says ${call.result.created ? 'created' : 'replaced'} after ${versionText(current)}`;
+        if (call.kind === 'put' && call.result.created === !wasAbsent) {
+          return `write ${call.id} says ${wasAbsent ? 'replaced' : 'created'} after ${versionText(current)}`;
         }
         if (!preconditionMatches(call.precondition, current)) {
           return `write ${call.id} was applied against its precondition, after ${versionText(current)}`;
