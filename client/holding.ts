@@ -1,6 +1,5 @@
 /**
- * How long a lock, or the claim of a job, is surely held, and when it is renewed. Pure: the simulation holds
- * locks by the same decisions, on machines that stand still and by clocks that are wrong.
+ * Computes how long a lock or a job claim is certainly held, and when to renew it.
  */
 
 /** What a machine shows. The steady clock may stand still while it sleeps, and the wall clock may be set. */

@@ -14,6 +14,7 @@
 import { partitionOf } from '../../core/ring/hash.js';
 import { defaultLimits } from '../../core/limits.js';
 import type { Precondition, Version } from '../../core/protocol/operation.js';
+import { noApplications } from '../simulation/applications/application-profile.js';
 import { keyBytes } from '../simulation/client.js';
 import { Coverage } from '../simulation/coverage.js';
 import { differenceFromWhole } from '../simulation/healing.js';
@@ -56,12 +57,9 @@ function scenarioProfile(sizes: Map<string, number>): Profile {
       requestIdChance: 0,
       repeatChance: 0,
       listChance: 0,
-      togetherChance: 0,
-      watchers: 0,
-      lockHolders: 0,
-      lockMistake: null,
       unconditionalPart: 1,
     },
+    applications: noApplications(),
     driftMax: 0,
     // Epochs count from 1 then.
     clockSetAt: neverSet,

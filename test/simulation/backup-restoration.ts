@@ -109,7 +109,6 @@ export class BackupRestoration extends Restoration {
     for (const set of [world.lostStores, world.olderStores]) set.clear();
     this.burntAt = world.scheduler.now;
     for (const client of world.clients) client.forgetWritten();
-    world.together.locks.forget();
     for (const call of world.history.splice(0)) this.record(call);
     for (const node of world.nodes) world.restartLater(node, awayMs);
     this.later(awayMs, () => {

@@ -16,7 +16,7 @@ export interface SeedJob {
   planted: boolean;
 }
 
-export function runJob({ seed, bug, planted }: SeedJob, trace?: (line: string) => void): SeedResult {
+export function runJob({ seed, bug, planted }: SeedJob, trace?: (line: string) => void): Promise<SeedResult> {
   if (bug === null) return runSeed({ seed, trace });
   return runSeed({ seed, adapt: faultProfileOf(bug), plant: planted ? () => plant(bug) : undefined, trace });
 }
@@ -32,7 +32,7 @@ export async function runBatch(
 ): Promise<void> {
   if (threads <= 1) {
     for (let job = next(); job !== null; job = next()) {
-      if (done(job, runJob(job))) return;
+      if (done(job, await runJob(job))) return;
       // Lets signals and output through.
       await new Promise((resolve) => setImmediate(resolve));
     }
@@ -72,5 +72,5 @@ function runThread(
 
 if (!isMainThread) {
   const port = parentPort;
-  port?.on('message', (job: SeedJob) => port.postMessage(runJob(job)));
+  port?.on('message', (job: SeedJob) => void runJob(job).then((result) => port.postMessage(result)));
 }

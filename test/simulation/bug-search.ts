@@ -4,7 +4,7 @@
  */
 import type { SeedJob } from './batch.js';
 import { runBatch } from './batch.js';
-import type { RuleName } from '../../core/rules.js';
+import type { MutationName } from './fault-parts.js';
 import { findPlantedBugs } from './planted-bugs.js';
 import type { PlantedBug } from './planted-bugs.js';
 import type { SeedResult } from './run.js';
@@ -14,7 +14,7 @@ export const searchSeedsMax = 2_000;
 const placeSeedsMax = 40;
 
 /** Rules that the simulation never comes to, or whose breaking it cannot see; and the test that does. */
-const shownElsewhere: Partial<Record<RuleName, string>> = {
+const shownElsewhere: Partial<Record<MutationName, string>> = {
   'home-on-every-stream': 'unit/protocol/run-id',
   'addresses-of-this-home': 'integration/launcher/folders',
   'guard-before-new-entry': 'storage/new-formats',
@@ -22,12 +22,6 @@ const shownElsewhere: Partial<Record<RuleName, string>> = {
   'partitions-go-to-able-workers': 'unit/control/format-gate',
   // Within what is promised, no position that was told is written again.
   'positions-name-epochs': 'unit/replication/change-reads',
-  // Simulated runs have too few watchers for a fan-out to span event loop iterations.
-  'cursor-after-delivery': 'unit/watch/watch-delivery',
-  'renewal-only-extends': 'integration/api/ttl',
-  'retry-returns-first-result': 'integration/api/ttl',
-  'watch-needs-quorum': 'scenario/watch-freshness',
-  'expiry-matches-version': 'integration/api/export',
   'put-aside-until-whole': 'unit/control/plan-store-requests',
   // It makes the time shorter in which a lease is wrong, and never ends it.
   'peer-clocks-heard': 'unit/replication/clock-comparison',

@@ -1,8 +1,10 @@
-/** Faults for the rules of calls beyond single keys: listings, watches, transactions, keys that end. */
-import type { RuleName } from '../../core/rules.js';
+/** The workloads and faults that expose mutations of listings, watches, transactions, TTLs, locks and queues. */
+import { prefixes } from '../workloads/keys.js';
+import type { Processes } from '../workloads/workloads.js';
+import type { ApplicationProfile } from './applications/application-profile.js';
 import type { Profile } from './profile.js';
 import { faults, slowDisks } from './fault-parts.js';
-import type { FaultProfile } from './fault-parts.js';
+import type { FaultProfile, MutationName } from './fault-parts.js';
 
 /** Much is in memory that the table does not show yet. */
 function listings(profile: Profile): void {
@@ -12,40 +14,70 @@ function listings(profile: Profile): void {
   faults(profile, { kill: 1 }, 3_000);
 }
 
-/** Primaries come and go while somebody watches. */
-function watches(profile: Profile): void {
-  profile.clients.watchers = 3;
+/** Runs busy applications, with few low-level calls and only occasional crashes. */
+function run(profile: Profile, processes: Processes, options: Partial<ApplicationProfile> = {}): void {
+  Object.assign(profile.applications, { processes, pauseMs: 50, ...options });
+  profile.clients.callsMax = 30;
+  faults(profile, { kill: 1 }, 4_000);
+}
+
+function watchesDuringFailovers(profile: Profile): void {
+  run(profile, { watcher: 4, register: 3 }, { watched: prefixes.all, congestionChance: 0.5 });
   profile.awayMs = 1_000;
   faults(profile, { kill: 3, isolate: 2, drain: 3 }, 400);
 }
 
-/** Primaries change while jobs are in hand. */
-function jobs(profile: Profile): void {
-  profile.clients.togetherChance = 0.8;
+function jobsDuringFailovers(profile: Profile): void {
+  run(profile, { producer: 1, consumer: 3, claimer: 1 });
   faults(profile, { kill: 2, drain: 2 }, 1_000);
 }
 
-export const callFaultProfiles: Partial<Record<RuleName, FaultProfile>> = {
+function pausedLockHolders(profile: Profile): void {
+  run(profile, { lock: 4 }, { hostFaultChance: 0.1 });
+  profile.chaosMs = 30_000;
+}
+
+export const callFaultProfiles: Partial<Record<MutationName, FaultProfile>> = {
   'more-time-is-heard': (profile) => {
-    profile.clients.togetherChance = 0.5;
-    faults(profile, { kill: 2 }, 2_000);
-  },
-  'one-holder-for-a-job': jobs,
-  'claims-are-versions': jobs,
-  'attempts-are-counted': jobs,
-  'attempts-are-limited': jobs,
-  'dead-letter-keeps-job': jobs,
-  'delayed-job-not-early': jobs,
-  'tied-keys-go-first': (profile) => {
-    profile.clients.togetherChance = 0.5;
-    faults(profile, { kill: 1 }, 3_000);
-  },
-  'txn-sees-in-flight': (profile) => {
-    profile.clients.togetherChance = 0.5;
+    run(profile, { session: 12 });
     slowDisks(profile);
   },
-  'feed-committed-only': watches,
-  'feed-without-gaps': watches,
+  'ttl-clock-is-persisted': (profile) => run(profile, { session: 1 }, { restartsWhenIdle: true }),
+  'tied-keys-go-first': (profile) => run(profile, { session: 4 }),
+  'one-holder-for-a-job': jobsDuringFailovers,
+  'claims-are-versions': jobsDuringFailovers,
+  'attempts-are-counted': jobsDuringFailovers,
+  'attempts-are-limited': jobsDuringFailovers,
+  'dead-letter-keeps-job': jobsDuringFailovers,
+  'delayed-job-not-early': jobsDuringFailovers,
+  'renewal-only-extends': (profile) => run(profile, { claimer: 1 }),
+  'retry-returns-first-result': (profile) => run(profile, { cache: 3 }, { lossChance: 0.2 }),
+  'expiry-matches-version': (profile) => run(profile, { exporter: 1, rateLimit: 3 }),
+  'txn-sees-in-flight': (profile) => {
+    run(profile, { counter: 4, transfer: 2 });
+    slowDisks(profile);
+  },
+  'feed-committed-only': watchesDuringFailovers,
+  // A late answer to a superseded request moves the feed backwards.
+  'feed-without-gaps': (profile) => {
+    watchesDuringFailovers(profile);
+    Object.assign(profile.applications, { pauseMs: 20, congestionChance: 1, processes: { watcher: 8, register: 8 } });
+    Object.assign(profile.network, { delayMs: 1, jitterMs: 1, reorderChance: 0.15, lateMs: 500 });
+    Object.assign(profile, { partitions: 8, chaosMs: 20_000, awayMs: 100 });
+    faults(profile, { drain: 3, slowLink: 1 }, 200);
+  },
+  'cursor-after-delivery': (profile) => {
+    const busy = { watched: prefixes.all, iterationMsMax: 20, thresholds: { watchFanOut: 1 } };
+    run(profile, { watcher: 8, register: 3 }, busy);
+    Object.assign(profile, { workers: 3, chaosMs: 4_000 });
+  },
+  'watch-needs-quorum': (profile) => {
+    run(profile, { watcher: 10, register: 1 }, { pauseMs: 500 });
+    profile.lasting = 'cutOff';
+  },
+  'retry-budget-refills': (profile) => run(profile, { watcher: 3, register: 1 }, { pauseMs: 500, proxyOutageMs: 9_000 }),
+  'lock-counts-from-request': pausedLockHolders,
+  'lock-checks-wall-clock': pausedLockHolders,
   'list-joins-memory': listings,
   'cut-partitions-bound-the-page': listings,
 };

@@ -1,7 +1,10 @@
 /**
- * A simulated client: one call at a time, to any worker, of every kind that the API knows; and it writes down
- * what it asked and what it was told, which is what the checkers go by. It repeats a request only with an
- * idempotency key: if the outcome is unknown at once, else whenever it likes while the key is remembered.
+ * A low-level client that calls the gateway of a worker directly, and records single-key reads and writes,
+ * listings and history reads for the linearizability checkers.
+ *
+ * It complements the real client (`applications/`) with what the replication mutations and the scenarios need
+ * and the real client hides: the outcome of each single attempt, requests to a chosen worker, replays of old
+ * idempotency keys, and requests while another process hangs inside a call.
  */
 import { partitionOf } from '../../core/ring/hash.js';
 import type {
@@ -18,7 +21,6 @@ import type { HistoryCall, ReadCall, WriteCall } from './checkers/history.js';
 import type { Random } from './random.js';
 import { chooseQuery, readsIn } from './listed-keys.js';
 import { checkPast } from './past-values.js';
-import type { Asked } from './together.js';
 import { paddedValue, valueText } from './storage/value-text.js';
 import type { WorkerRun } from './worker-node.js';
 import type { World } from './world.js';
@@ -26,14 +28,13 @@ import type { World } from './world.js';
 const triesMax = 4;
 /** Written, and kept to be repeated. */
 const writtenMax = 30;
-const refused: WriteOutcome = { type: 'notApplied', reason: 'unavailable', detail: 'no worker took it' };
 const none: Precondition = { type: 'none', versions: null };
 
 export function keyBytes(key: string): Uint8Array {
   return Uint8Array.from(key, (character) => character.charCodeAt(0));
 }
 
-export type Answer<T> = { type: 'answered'; outcome: T } | { type: 'refused' } | { type: 'silent' };
+type Answer<T> = { type: 'answered'; outcome: T } | { type: 'refused' } | { type: 'silent' };
 
 export class SimulatedClient {
   succeeded = 0;
@@ -88,10 +89,7 @@ export class SimulatedClient {
     };
     const { listChance } = this.world.profile.clients;
     if (listChance > 0 && this.lists.chance(listChance)) return this.list(goOn);
-    const { togetherChance } = this.world.profile.clients;
-    if (togetherChance > 0 && this.lists.chance(togetherChance / 4)) return this.lookBack(key, goOn);
-    if (togetherChance > 0 && this.lists.chance(togetherChance))
-      return this.transact(this.world.together.choose(this.lists), 1, goOn);
+    if (listChance > 0 && this.lists.chance(listChance)) return this.lookBack(key, goOn);
     this.repeated = this.chooseRepeat();
     if (this.repeated !== undefined) this.write(this.repeated, 1, goOn);
     else if (this.random.chance(0.42)) this.read(this.chooseRead(key), goOn);
@@ -141,33 +139,6 @@ export class SimulatedClient {
     if (chance < 0.33) return { type: 'ifNoneMatch', versions: null };
     if (chance < 0.36) return { type: 'ifMatch', versions: null };
     return none;
-  }
-
-  /** Repeated while its outcome is not learnt, as long as the store remembers its name. */
-  private transact(asked: Asked, tries: number, done: () => void): void {
-    const { operation, checker } = asked;
-    this.world.repeats.asked(operation, '');
-    this.ask<WriteOutcome>(
-      this.chooseRun(),
-      (target, reply) => target.gateway.write({ ...operation }, reply),
-      (answer) => {
-        const outcome = answer.type === 'answered' ? answer.outcome : null;
-        this.world.coverage.count(`client: transaction ${outcome?.type ?? answer.type}`);
-        const isUnknown = answer.type === 'silent' || outcome?.type === 'unknown';
-        const mayRepeat =
-          operation.idempotencyKey !== '' && this.world.repeats.isAllowed(operation.idempotencyKey);
-        if (isUnknown && mayRepeat && tries < triesMax) {
-          this.world.scheduler.schedule(this.random.between(10, 300), 'client repeats', () =>
-            this.transact(asked, tries + 1, done),
-          );
-          return;
-        }
-        // What was certainly refused now may have been taken before.
-        if (tries > 1) checker(outcome?.type === 'notApplied' ? null : outcome);
-        else checker(answer.type === 'refused' ? refused : outcome);
-        done();
-      },
-    );
   }
 
   /** What a key had in a version that this client was told of. */
@@ -317,14 +288,14 @@ export class SimulatedClient {
     if (before === undefined || before.seq < version.seq) this.shown.set(key, { ...version });
   }
 
-  chooseRun(): WorkerRun | null {
+  private chooseRun(): WorkerRun | null {
     const node = this.random.pick(this.world.entrances);
     if (node.olderTwin !== null && this.random.chance(0.5)) return node.olderTwin;
     return node.run;
   }
 
   /** Through the network to one process and back; what was lost on the way shows as silence. */
-  ask<T>(
+  private ask<T>(
     run: WorkerRun | null,
     call: (run: WorkerRun, reply: (outcome: T) => void) => void,
     done: (answer: Answer<T>) => void,

@@ -3,11 +3,12 @@
  * that a seed draws anyway; with no rule broken the same faults have to pass.
  */
 import { ruleTexts } from '../../core/rules.js';
-import type { RuleName } from '../../core/rules.js';
+import { noApplications } from './applications/application-profile.js';
+import { clientMutations } from './applications/client-mutations.js';
 import { callFaultProfiles } from './call-fault-profiles.js';
 import { markFaultProfiles } from './mark-fault-profiles.js';
 import { faults, slowDisks } from './fault-parts.js';
-import type { FaultProfile } from './fault-parts.js';
+import type { FaultProfile, MutationName } from './fault-parts.js';
 import { inUse } from './profile.js';
 import type { FaultKind, Profile } from './profile.js';
 
@@ -22,9 +23,7 @@ function base(profile: Profile): void {
   profile.clients.callsMax = 900;
   profile.clients.repeatChance = 0;
   profile.clients.listChance = 0;
-  profile.clients.watchers = 0;
-  profile.clients.lockHolders = 0;
-  profile.clients.togetherChance = 0;
+  profile.applications = noApplications();
   profile.markEveryMs = 0;
   profile.logEveryMs = 0;
   profile.chaosMs = 10_000;
@@ -109,7 +108,7 @@ const disagreement: Partial<Record<FaultKind, number>> = {
   ringOutage: 1,
 };
 
-const byRule: Partial<Record<RuleName, FaultProfile>> = {
+const byRule: Partial<Record<MutationName, FaultProfile>> = {
   ...callFaultProfiles,
   ...markFaultProfiles,
   // Two controllers see the same loss at the same time, and one of them alone gets the epoch.
@@ -367,7 +366,7 @@ const byRule: Partial<Record<RuleName, FaultProfile>> = {
   'chosen-stays-voter': (profile) => faults(profile, { drain: 5, kill: 3, wipe: 1 }, 300),
 };
 
-export function faultProfileFor(rule: RuleName): FaultProfile {
+export function faultProfileFor(rule: MutationName): FaultProfile {
   return (profile, random) => {
     base(profile);
     faults(profile, { kill: 2, partition: 1, oneWay: 1, pause: 1, breakStream: 1, isolate: 1, powerLoss: 1 });
@@ -376,8 +375,8 @@ export function faultProfileFor(rule: RuleName): FaultProfile {
 }
 
 /** One rule for each fault profile there is: rules without one of their own share the plain one. */
-export function distinctFaultProfiles(): RuleName[] {
-  const rules = Object.keys(ruleTexts) as RuleName[];
+export function distinctFaultProfiles(): MutationName[] {
+  const rules = [...Object.keys(ruleTexts), ...clientMutations] as MutationName[];
   const plain = rules.find((rule) => byRule[rule] === undefined);
   return rules.filter((rule) => rule === plain || byRule[rule] !== undefined);
 }

@@ -23,7 +23,8 @@ export interface ClockProfile {
 export type Standstill = 'process' | 'monotonic' | 'bothClocks';
 
 export class Machine {
-  private readonly rate: number;
+  /** The speed of the clocks relative to true time. */
+  readonly rate: number;
   private readonly base: number;
   private wallOffset: number;
   private stolenMs = 0;
@@ -84,6 +85,13 @@ export class SimulatedProcess {
   alive = true;
   /** Called after everything that entered the process: what it has to say goes out. */
   flush: () => void = () => undefined;
+  /** Wraps everything that the process executes. */
+  runInContext: (run: () => void) => void = (run) => run();
+  /**
+   * If positive, work that deferred work defers again runs in a later event loop iteration, up to this much later.
+   * Other events can then arrive in the middle of a fan-out, as on a busy worker.
+   */
+  iterationMsMax = 0;
   private running = false;
   private deferredDue = false;
   private pausedUntil = 0;
@@ -96,6 +104,11 @@ export class SimulatedProcess {
     private readonly scheduler: Scheduler,
     private readonly random: Random,
   ) {}
+
+  /** Whether the process is on the call stack. */
+  get isRunning(): boolean {
+    return this.running;
+  }
 
   get paused(): boolean {
     return this.scheduler.now < this.pausedUntil || this.running;
@@ -150,13 +163,13 @@ export class SimulatedProcess {
 
   /** Stops in the middle of the call that is being made; the rest of the world goes on. */
   hang(durationMs: number): void {
-    if (this.scheduler.hanging || !this.running || !this.alive) return;
-    this.scheduler.hanging = true;
+    if (this.scheduler.hangingUntil !== null || !this.running || !this.alive) return;
+    this.scheduler.hangingUntil = this.scheduler.now + durationMs;
     this.pausedUntil = Math.max(this.pausedUntil, this.scheduler.now + durationMs);
     try {
       this.scheduler.runUntil(this.scheduler.now + durationMs);
     } finally {
-      this.scheduler.hanging = false;
+      this.scheduler.hangingUntil = null;
     }
   }
 
@@ -177,8 +190,10 @@ export class SimulatedProcess {
   private execute(run: () => void): void {
     this.running = true;
     try {
-      run();
-      this.runDeferredSoon();
+      this.runInContext(() => {
+        run();
+        this.runDeferredSoon();
+      });
       if (this.alive) this.flush();
     } catch (error) {
       throw this.asFailure(error);
@@ -191,18 +206,24 @@ export class SimulatedProcess {
   private runDeferredSoon(): void {
     if (this.deferred.length === 0 || this.deferredDue) return;
     if (this.random.chance(0.3)) return this.runDeferred();
+    this.runDeferredAfter(this.random.between(0, deferMsMax));
+  }
+
+  private runDeferredAfter(delayMs: number): void {
     this.deferredDue = true;
-    this.later(this.random.between(0, deferMsMax), 'end of tick', () => {
+    this.later(delayMs, 'end of tick', () => {
       this.deferredDue = false;
       this.runDeferred();
     });
   }
 
   private runDeferred(): void {
-    for (let count = 0; this.deferred.length > 0; count += 1) {
+    const countMax = this.iterationMsMax > 0 ? this.deferred.length : Infinity;
+    for (let count = 0; count < countMax && this.deferred.length > 0; count += 1) {
       if (count > deferredMax) throw new SimulationFailure('bound', `deferred work of ${this.name}`);
       this.deferred.shift()?.();
     }
+    if (this.deferred.length > 0) this.runDeferredAfter(this.random.between(0, this.iterationMsMax));
   }
 
   private asFailure(error: unknown): unknown {

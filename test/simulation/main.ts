@@ -43,10 +43,10 @@ function bugsNamed(text: string): PlantedBug[] {
   throw new InvalidArgumentError(`no such planted bug; known: ${bugs.map(nameOf).join(', ')}`);
 }
 
-function replay(seed: number, options: Options): boolean {
+async function replay(seed: number, options: Options): Promise<boolean> {
   const [bug = null] = options.rule === undefined ? [] : bugsNamed(options.rule);
   const trace = options.trace ? (line: string) => console.log(line) : undefined;
-  const result = runJob({ seed, bug, planted: !options.hold }, trace);
+  const result = await runJob({ seed, bug, planted: !options.hold }, trace);
   console.log(`seed ${seed}: ${result.events} events, ${result.calls} calls, event hash ${result.digest}`);
   if (result.failure !== null) console.log(`FAILED ${result.failure.found}: ${result.failure.reason}`);
   return result.failure === null;
@@ -140,7 +140,7 @@ const program = new Command('simulate')
 program.parse();
 const options = program.opts<Options>();
 let fine: boolean;
-if (options.seed !== undefined) fine = replay(options.seed, options);
+if (options.seed !== undefined) fine = await replay(options.seed, options);
 else if (options.faultProfiles) fine = await runFaultProfiles(options);
 else if (options.plantedBugs) fine = await runPlantedBugs(options);
 else fine = await runMany(options);

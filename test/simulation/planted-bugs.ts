@@ -4,23 +4,25 @@
  */
 import { breakRule, ruleTexts } from '../../core/rules.js';
 import type { RuleName } from '../../core/rules.js';
+import { clientMutations, isClientMutation, mutateClient } from './applications/client-mutations.js';
 import type { Place } from './places.js';
 import { asksAt, findPlaces } from './places.js';
 import { faultProfileFor } from './fault-profiles.js';
-import type { FaultProfile } from './fault-parts.js';
+import type { FaultProfile, MutationName } from './fault-parts.js';
 
 export interface PlantedBug {
-  rule: RuleName;
+  rule: MutationName;
   /** Null: everywhere. */
   place: Place | null;
 }
 
 export function findPlantedBugs(): PlantedBug[] {
   const places = findPlaces();
-  return (Object.keys(ruleTexts) as RuleName[]).flatMap((rule): PlantedBug[] => {
+  const inServer = (Object.keys(ruleTexts) as RuleName[]).flatMap((rule): PlantedBug[] => {
     const own = places.filter((place) => place.rule === rule).map((place) => ({ rule, place }));
     return own.length === 1 ? own : [{ rule, place: null }, ...own];
   });
+  return [...inServer, ...clientMutations.map((rule) => ({ rule, place: null }))];
 }
 
 export function nameOf({ rule, place }: PlantedBug): string {
@@ -28,7 +30,8 @@ export function nameOf({ rule, place }: PlantedBug): string {
 }
 
 export function plant({ rule, place }: PlantedBug): void {
-  if (place === null) breakRule(rule);
+  if (isClientMutation(rule)) mutateClient(rule);
+  else if (place === null) breakRule(rule);
   else breakRule(rule, asksAt(place));
 }
 

@@ -6,7 +6,8 @@
 import type { ReadRight } from '../../core/replication/primary/read-lease.js';
 import { defaultLimits, limitProblems } from '../../core/limits.js';
 import type { Limits } from '../../core/limits.js';
-import type { LockMistake } from './lock-holders.js';
+import { randomApplications } from './applications/application-profile.js';
+import type { ApplicationProfile } from './applications/application-profile.js';
 import type { ClockProfile } from './machine.js';
 import type { NetworkProfile } from './network.js';
 import type { Random } from './random.js';
@@ -68,16 +69,8 @@ export interface ClientProfile {
   requestIdChance: number;
   /** Of calls that ask once more for a write that was applied. */
   repeatChance: number;
-  /** Of calls that list the keys instead. */
+  /** The probability that a call is a listing, and that it is a read of an earlier version. */
   listChance: number;
-  /** Of calls that are transactions instead. */
-  togetherChance: number;
-  /** Clients that watch all keys. */
-  watchers: number;
-  /** Programs that take turns at one lock. */
-  lockHolders: number;
-  /** Of the client of these programs; null: it is the one that ships. */
-  lockMistake: LockMistake | null;
   /** 1: a good third of all writes has a precondition; below 0.36 each has. */
   unconditionalPart: number;
 }
@@ -94,6 +87,7 @@ export interface Profile extends ClockProfile {
   disk: DiskProfile;
   ringStore: RingStoreProfile;
   clients: ClientProfile;
+  applications: ApplicationProfile;
   /** Of each direction between two places: as slow as a bad day from the beginning. */
   slowLinkChance: number;
   faultWeights: Partial<Record<FaultKind, number>>;
@@ -214,6 +208,7 @@ export function addVariety(profile: Profile, random: Random): void {
     profile.network.silentMs = profile.limits.peerSilentMs;
     profile.ringStore.timeoutMs = profile.limits.casMs;
   }
+  profile.limits.historyBytes = random.aside('history').pick([1, 2_000, defaultLimits.historyBytes]);
   if (random.chance(0.3)) profile.reads = 'confirmed';
   profile.changesAccess = random.aside('access').chance(0.2);
   if (profile.faultless) return;
@@ -301,6 +296,7 @@ export function swarmProfile(random: Random): Profile {
           timeoutMs: limits.casMs,
         },
     clients: clientProfile(random),
+    applications: randomApplications(random.aside('applications')),
     driftMax: faultless ? 0 : 0.004,
     slowLinkChance: 0,
     faultWeights: faultless ? {} : swarmWeights(random),
@@ -328,15 +324,11 @@ function clientProfile(random: Random): ClientProfile {
     count: random.integer(3, 6),
     keys: random.integer(4, 12),
     thinkMs: random.pick([10, 25, 60]),
-    callsMax: random.pick([300, 600, 900]),
+    callsMax: random.pick([150, 300, 600]),
     valueBytes: random.pick([16, 200, 1_000]),
     requestIdChance: 0.4,
     repeatChance: 0.1,
     listChance: random.aside('lists').pick([0, 0.04]),
-    togetherChance: random.aside('together').pick([0, 0.1]),
-    watchers: random.aside('watchers').pick([0, 1]),
-    lockHolders: random.aside('lock holders').pick([0, 3]),
-    lockMistake: null,
     unconditionalPart: 1,
   };
 }

@@ -2,6 +2,7 @@
  * For how long a request may be repeated. The store promises to remember idempotency keys for a while, of the
  * time in which any worker was awake; whoever repeats a request within it must not have it applied again.
  */
+import { defaultLimits } from '../../core/limits.js';
 import type { Limits } from '../../core/limits.js';
 import type { WriteOperation } from '../../core/protocol/operation.js';
 import { recordIdOf } from '../../node/idempotency-lookup.js';
@@ -24,6 +25,10 @@ interface Request {
 export class Repeats {
   /** Keys for which a request was applied again when its time was over: nobody can checker them. */
   readonly unchecked = new Set<string>();
+  /** A retry of the real client may have outlived its idempotency key, because this seed forgets keys early. */
+  hasLateRetry = false;
+  /** When the real client first sent each idempotency key, in true time. */
+  private readonly firstAttempts = new Map<string, number>();
   private readonly requests = new Map<string, Request>();
   /** Maps the record IDs in log entries to idempotency keys. */
   private readonly idempotencyKeys = new Map<string, string>();
@@ -48,6 +53,14 @@ export class Repeats {
     this.requests.set(idempotencyKey, { key, askedAt: this.awakeMs });
   }
 
+  /** Called when an attempt of the real client starts, and when it ends. */
+  attempted(idempotencyKey: string): void {
+    const { scheduler, profile } = this.world;
+    const firstAt = this.firstAttempts.get(idempotencyKey) ?? scheduler.now;
+    this.firstAttempts.set(idempotencyKey, firstAt);
+    if (scheduler.now - firstAt > certainPart * promisedMs(profile.limits)) this.hasLateRetry = true;
+  }
+
   /** A try that begins now comes in time, unless it is held up for longer than anybody waits for it. */
   isAllowed(idempotencyKey: string): boolean {
     return this.isRemembered(idempotencyKey, 2 * this.world.profile.limits.requestDeadlineMs);
@@ -57,7 +70,13 @@ export class Repeats {
   mayBeCommittedAgain(recordId: string): boolean {
     const idempotencyKey = this.idempotencyKeys.get(recordId) ?? recordId;
     const request = this.requests.get(idempotencyKey);
-    if (request === undefined || this.isRemembered(idempotencyKey, 0) || this.isNeverLate()) return false;
+    if (request === undefined) {
+      // The real client and imports rely on the documented retention of idempotency keys.
+      const isShortened = promisedMs(this.world.profile.limits) < defaultLimits.idempotencyLeastMs;
+      this.hasLateRetry ||= isShortened;
+      return isShortened;
+    }
+    if (this.isRemembered(idempotencyKey, 0) || this.isNeverLate()) return false;
     this.unchecked.add(request.key);
     this.world.coverage.count('request applied again, too late');
     return true;

@@ -119,7 +119,6 @@ export class Restoration {
     replace(world.olderStores, olderStores);
     this.restoredAt = world.scheduler.now;
     for (const client of world.clients) client.forgetWritten();
-    world.together.locks.forget();
     for (const call of world.history.splice(0)) this.record(call);
     for (const node of world.nodes) world.restartLater(node, awayMs);
     world.scheduler.schedule(awayMs, 'start after the restore', () => {

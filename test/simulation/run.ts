@@ -4,6 +4,10 @@
  */
 import { mendRules } from '../../core/rules.js';
 import { partitionOf } from '../../core/ring/hash.js';
+import { setThresholds } from '../../core/thresholds.js';
+import { prefixes } from '../workloads/keys.js';
+import { mutateClient } from './applications/client-mutations.js';
+import { installVirtualRuntime } from './applications/virtual-runtime.js';
 import { keyBytes } from './client.js';
 import { Coverage } from './coverage.js';
 import { describeReplicas, differenceFromWhole, finalPartitions } from './healing.js';
@@ -44,29 +48,43 @@ export interface SeedResult {
 const startBoundMs = 20_000;
 const healBoundMs = 90_000;
 const callsAfterHealing = 8;
+/** Long enough that a reset of the TTL clock cannot be explained by the interval of its checkpoints. */
+const idleMs = 12_000;
 
-export function runSeed({ seed, plant, adapt, trace }: SeedOptions): SeedResult {
+/** Runs one seed. Calls must not overlap, because a seed replaces global timers, thresholds and rules. */
+export async function runSeed({ seed, plant, adapt, trace }: SeedOptions): Promise<SeedResult> {
   const random = new Random(seed, 'seed');
   const profile = swarmProfile(random.fork('profile'));
   (adapt ?? addVariety)(profile, random.fork('recipe'));
   const coverage = new Coverage();
   mendRules();
+  setThresholds(profile.applications.thresholds);
   const world = new World({ profile, random: random.fork('world'), coverage, trace: trace ?? null });
   let failure: SeedResult['failure'] = null;
+  const abort = (error: unknown) => world.scheduler.abort(error);
+  process.on('unhandledRejection', abort);
+  const restoreRuntime = installVirtualRuntime();
   try {
-    new SeedRun(world, random, plant).run();
+    await new SeedRun(world, random, plant).run();
   } catch (error) {
     failure = describe(error);
     if (trace !== undefined) for (const line of describeReplicas(world)) trace(line);
   } finally {
+    // A failure can leave callbacks queued, which must not start real timers.
+    await new Promise((resolve) => setImmediate(resolve));
+    restoreRuntime();
+    process.off('unhandledRejection', abort);
     mendRules();
+    mutateClient(null);
+    setThresholds();
   }
   world.end();
+  const { writes, reads } = world.applications.workloads.history;
   return {
     seed,
     digest: world.scheduler.digest,
     events: world.scheduler.executed,
-    calls: world.history.length,
+    calls: world.history.length + writes.length + reads.length,
     failure,
     coverage: [...coverage.counts],
   };
@@ -85,94 +103,146 @@ class SeedRun {
     private readonly plant: (() => void) | undefined,
   ) {}
 
-  run(): void {
+  async run(): Promise<void> {
     const { world } = this;
-    const { profile, coverage } = world;
+    const { profile, coverage, applications } = world;
     coverage.count(`storage: ${profile.storage}`);
     if (profile.faultless) coverage.count('run without faults');
     if (profile.controllers > 1) coverage.count('two controllers');
     world.start();
-    this.awaitWhole('start', startBoundMs);
+    await this.awaitWhole('start', startBoundMs);
     this.plant?.();
-    const nemesis = new Nemesis(world, this.random.fork('nemesis'));
-    const { callsMax, count } = profile.clients;
-    for (const client of world.clients) client.start(Math.ceil(callsMax / count));
-    nemesis.start();
-    if (profile.restoresAll) world.restoration.begin(profile.chaosMs, () => nemesis.forgetImages());
-    if (profile.losesMost) world.disaster.begin(profile.chaosMs, () => nemesis.rest());
-    world.scheduler.runUntil(world.scheduler.now + profile.chaosMs);
-    nemesis.stop();
-    world.heal();
-    this.awaitWhole('healing', healBoundMs);
-    if (profile.lasting !== null) this.workBeside(profile.lasting);
-    this.workAfterHealing();
-    this.readEverything();
-    this.awaitWhole('end', healBoundMs);
-    this.awaitWhole('watching', healBoundMs, () => this.untold());
-    this.awaitWhole('rights', healBoundMs, () => world.access.difference());
-    this.awaitWhole('expiry', healBoundMs, () => {
-      const tables = finalPartitions(world);
-      const rowsOf = (partition: number) =>
-        (tables[partition]?.replicas ?? []).map(({ table }) => table.rows);
-      // Of locks and jobs that nobody holds any more. The attempt count of a waiting job stays for days.
-      const attemptCount = '\0a';
-      const isHidden = (rows: ReadonlyMap<string, unknown>) =>
-        [...rows.keys()].some((key) => key.startsWith('\0') && !key.includes(attemptCount));
-      const left = tables.findIndex((_, partition) => rowsOf(partition).some(isHidden));
-      if (left >= 0) return `hidden names are left in partition ${left}`;
-      return world.together.lockLeft((partition, key) => rowsOf(partition).some((rows) => rows.has(key)));
-    });
+    await this.chaos();
+    await this.probeWatchers();
+    if (profile.lasting !== null) await this.workBeside(profile.lasting);
+    if (profile.applications.restartsWhenIdle) await this.restartWhenIdle();
+    await this.workAfterHealing();
+    await this.readEverything();
+    await this.awaitWhole('end', healBoundMs);
+    if (applications.isEnabled && applications.isCheckable)
+      await this.awaitTask('reading the final state', applications.workloads.readFinalState());
+    applications.check();
+    await this.awaitTask('stopping the watchers', applications.workloads.stopWatchers());
+    await this.awaitWhole('rights', healBoundMs, () => world.access.difference());
+    await this.awaitWhole('expiry', healBoundMs, () => this.leftoverRecord());
     // A clock checkpoint can still be in flight, and it leaves no row that the previous wait would see.
-    this.awaitWhole('the last checkpoint', healBoundMs);
+    await this.awaitWhole('the last checkpoint', healBoundMs);
     this.checker();
   }
 
-  /** A part of the cluster stays broken: the rest serves everybody. */
-  private workBeside(fault: LastingFault): void {
+  /** Runs the clients under faults, and then ends the faults and waits until the cluster has recovered. */
+  private async chaos(): Promise<void> {
     const { world } = this;
-    const broken = new BrokenPart(world, this.random.fork('lasting fault'), fault);
-    this.awaitWhole(`beside a lasting fault (${fault})`, healBoundMs, () => broken.difference());
-    world.entrances = broken.others;
-    this.workAfterHealing();
-    world.entrances = world.nodes;
+    const { profile, applications, scheduler } = world;
+    const nemesis = new Nemesis(world, this.random.fork('nemesis'));
+    const { callsMax, count } = profile.clients;
+    for (const client of world.clients) client.start(Math.ceil(callsMax / count));
+    applications.workloads.start();
+    if (profile.faultless) applications.setHealthy(true);
+    else applications.startFaults();
+    nemesis.start();
+    if (profile.restoresAll) world.restoration.begin(profile.chaosMs, () => nemesis.forgetImages());
+    if (profile.losesMost) world.disaster.begin(profile.chaosMs, () => nemesis.rest());
+    await this.pass(profile.chaosMs);
+    nemesis.stop();
     world.heal();
-    this.awaitWhole('the end of the lasting fault', healBoundMs);
+    const stopped = applications.workloads.stopWriters();
+    await scheduler.advanceTo(applications.endFaults());
+    await this.awaitWhole('healing', healBoundMs);
+    applications.setHealthy(true);
+    await this.awaitTask('stopping the writers', stopped);
   }
 
-  private awaitWhole(phase: string, boundMs: number, look = () => differenceFromWhole(this.world)): void {
+  /** A part of the cluster stays broken: the rest serves everybody. */
+  private async workBeside(fault: LastingFault): Promise<void> {
+    const { world } = this;
+    world.applications.setHealthy(false);
+    const broken = new BrokenPart(world, this.random.fork('lasting fault'), fault);
+    await this.awaitWhole(`beside a lasting fault (${fault})`, healBoundMs, () => broken.difference());
+    world.applications.setHealthy(true);
+    world.entrances = broken.others;
+    await this.workAfterHealing();
+    await this.probeWatchers();
+    world.entrances = world.nodes;
+    world.applications.setHealthy(false);
+    world.heal();
+    await this.awaitWhole('the end of the lasting fault', healBoundMs);
+    world.applications.setHealthy(true);
+  }
+
+  /** Restarts each worker in turn while a TTL runs and no client writes. */
+  private async restartWhenIdle(): Promise<void> {
+    const { world } = this;
+    const { applications, coverage, clients } = world;
+    coverage.count('restart of an idle cluster');
+    for (const client of clients) client.start(0);
+    const key = `${prefixes.sessions}idle`;
+    await this.awaitTask('writing a TTL', applications.workloads.writeWithTtl(key, (1.5 * idleMs) / 1_000));
+    await this.pass(idleMs);
+    applications.setHealthy(false);
+    for (const node of world.nodes) {
+      node.stop('killed');
+      node.start();
+      await this.awaitWhole(`the restart of ${node.id}`, healBoundMs);
+    }
+    applications.setHealthy(true);
+    await this.awaitTask('reading a TTL', applications.workloads.readTtl(key));
+  }
+
+  private async probeWatchers(): Promise<void> {
+    const { applications } = this.world;
+    if (applications.isCheckable) await this.awaitTask('probing the watchers', applications.workloads.probeWatchers());
+  }
+
+  private pass(ms: number): Promise<void> {
+    return this.world.scheduler.advanceTo(this.world.scheduler.now + ms);
+  }
+
+  private async awaitWhole(phase: string, boundMs: number, look = () => differenceFromWhole(this.world)): Promise<void> {
     const { scheduler } = this.world;
     const until = scheduler.now + boundMs;
     let difference: string | undefined = 'nothing yet';
     while (difference !== undefined) {
       if (scheduler.now >= until) throw new SimulationFailure('not whole', `${phase}: ${difference}`);
-      scheduler.runUntil(scheduler.now + 200);
+      await this.pass(200);
       difference = look();
     }
     if (scheduler.tracing) this.world.note('run', `whole after ${phase}`);
   }
 
-  private untold(): string | undefined {
-    for (const watcher of this.world.watchers) {
-      const missing = watcher.missing();
-      if (missing !== undefined) return missing;
+  /** Advances time until a task of the applications has finished. */
+  private awaitTask(phase: string, task: Promise<void>): Promise<void> {
+    let state: string | undefined = 'an application call has not returned';
+    void task.then(() => (state = undefined));
+    return this.awaitWhole(phase, healBoundMs, () => state);
+  }
+
+  /** Describes an internal record of a TTL, claim or dependency that should have been removed by now. */
+  private leftoverRecord(): string | undefined {
+    // Imported keys expire by the wall clock, which may have jumped. Unfinished jobs keep their attempt count.
+    const mayRemain = (key: string) => key.includes(prefixes.copies) || key.includes(prefixes.queues);
+    for (const { partition, replicas } of finalPartitions(this.world)) {
+      const keys = replicas.flatMap(({ table }) => [...table.rows.keys()]);
+      const left = keys.find((key) => key.startsWith('\0') && !mayRemain(key));
+      if (left !== undefined) return `partition ${partition} still has ${JSON.stringify(left)}`;
     }
     return undefined;
   }
 
   /** What fails in a cluster that is whole again fails the seed. */
-  private workAfterHealing(): void {
-    const { scheduler, clients, profile } = this.world;
+  private async workAfterHealing(): Promise<void> {
+    const { clients, profile } = this.world;
     for (const client of clients) client.start(0);
-    scheduler.runUntil(scheduler.now + 2 * profile.limits.requestDeadlineMs);
+    await this.pass(2 * profile.limits.requestDeadlineMs);
     for (const client of clients) client.start(callsAfterHealing);
-    while (clients.some((client) => client.busy)) scheduler.runUntil(scheduler.now + 100);
+    while (clients.some((client) => client.busy)) await this.pass(100);
     const failed = clients.reduce((sum, client) => sum + client.failed, 0);
     if (failed > 0)
       throw new SimulationFailure('too little done', `${failed} calls failed after the healing`);
   }
 
   /** Every key is read once more: an acknowledged write that is gone shows here at the latest. */
-  private readEverything(): void {
+  private async readEverything(): Promise<void> {
     const { world } = this;
     const reader = world.clients[0];
     let unread = world.profile.clients.keys;
@@ -192,7 +262,7 @@ class SeedRun {
         }
       });
     }
-    while (unread > 0) world.scheduler.runUntil(world.scheduler.now + 50);
+    while (unread > 0) await this.pass(50);
   }
 
   private checker(): void {
@@ -223,16 +293,6 @@ class SeedRun {
         return row === undefined ? null : { version: { epoch: row.epoch, seq: row.seq }, value: row.value };
       }),
     );
-    const { restoresAll, losesMost } = profile;
-    if (!restoresAll && !losesMost) {
-      const valueOf = (partition: number, key: string) =>
-        partitions[partition]?.replicas[0]?.table.rows.get(key)?.value ?? null;
-      verdict('transactions', world.together.checkCounters(valueOf));
-      verdict(
-        'jobs',
-        world.together.jobs.lost((partition) => partitions[partition]?.replicas[0]?.table.rows.keys() ?? []),
-      );
-    }
     verdict('search', checkBySearch(history, searchStepsMax, lostCalls));
   }
 }

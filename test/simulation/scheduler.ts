@@ -5,7 +5,10 @@
  *
  * `runUntil` may be called from inside an event: the time in which one process hangs in the middle of a call
  * passes for everything else that way.
+ *
+ * `advanceTo` also lets promise callbacks run between events, for the real client and the HTTP layer.
  */
+import { setImmediate } from 'node:timers/promises';
 import { present } from './present.js';
 
 interface ScheduledEvent {
@@ -31,10 +34,10 @@ export class Scheduler {
   /** Milliseconds since the start of the simulation. */
   now = 0;
   executed = 0;
-  /**
-   * At most one process at a time hangs inside a call, so that each can go on as soon as its time is over.
-   */
-  hanging = false;
+  /** The end of the current hang. At most one process hangs inside a call, so that it can resume on time. */
+  hangingUntil: number | null = null;
+  private hasMicrotasks = false;
+  private failure: { error: unknown } | null = null;
   private digestState = 0x811c9dc5;
   private order = 0;
   private readonly heap: ScheduledEvent[] = [];
@@ -65,20 +68,44 @@ export class Scheduler {
 
   /** Runs everything that is due up to `time`, then sets the clock to it. */
   runUntil(time: number): void {
-    for (;;) {
-      const next = this.heap[0];
-      if (next === undefined || next.time > time) break;
-      this.pop();
-      this.now = next.time;
-      this.executed += 1;
-      if (this.executed > this.eventsMax) {
-        throw new SimulationFailure('bound', `more than ${this.eventsMax} events`);
-      }
-      this.mix(next.labelHash);
-      this.mixNumber(next.time);
-      next.run();
-    }
+    while (this.runNext(time));
     this.now = Math.max(this.now, time);
+  }
+
+  /** Like {@link runUntil}, but runs the promise and `nextTick` callbacks of each event before the next one. */
+  async advanceTo(time: number): Promise<void> {
+    do {
+      while (this.hasMicrotasks) {
+        this.hasMicrotasks = false;
+        await setImmediate();
+      }
+    } while (this.runNext(time));
+    this.now = Math.max(this.now, time);
+  }
+
+  /** Notes that the current event may queue microtasks. Yielding after every event would be too slow. */
+  expectMicrotasks(): void {
+    this.hasMicrotasks = true;
+  }
+
+  /** Fails the run from a place where an exception would be caught. The first error is thrown before the next event. */
+  abort(error: unknown): void {
+    this.failure ??= { error };
+  }
+
+  /** Runs the next event. Returns false if none is due by `time`. */
+  private runNext(time: number): boolean {
+    if (this.failure !== null) throw this.failure.error;
+    const next = this.heap[0];
+    if (next === undefined || next.time > time) return false;
+    this.pop();
+    this.now = next.time;
+    this.executed += 1;
+    if (this.executed > this.eventsMax) throw new SimulationFailure('bound', `more than ${this.eventsMax} events`);
+    this.mix(next.labelHash);
+    this.mixNumber(next.time);
+    next.run();
+    return true;
   }
 
   /** Adds to the digest what distinguishes this run. */

@@ -15,6 +15,7 @@ import { Gateway } from '../../node/coordinator/gateway.js';
 import { checksum } from '../../node/storage/checksum.js';
 import type { WorkerEventNote } from '../../node/ports.js';
 import { Worker } from '../../node/worker.js';
+import { WorkerApi } from './applications/worker-api.js';
 import { checkSaidToController, checkSaidToPeer } from './checkers/said-invariants.js';
 import type { Machine } from './machine.js';
 import { SimulatedProcess } from './machine.js';
@@ -125,6 +126,7 @@ export class WorkerRun implements Endpoint {
   loading = '';
   /** The one it was started on: a twin has another. */
   private readonly disk: SimulatedDisk;
+  private startedApi: WorkerApi | undefined;
   private readonly staleFences = new Set<string>();
   private readonly freshFences = new Set<string>();
   private readonly peerOutbox = new Map<string, PeerMessage[]>();
@@ -139,6 +141,7 @@ export class WorkerRun implements Endpoint {
     this.name = node.id;
     this.place = node.id;
     this.process = new SimulatedProcess(node.id, node.machine, world.scheduler, world.random.fork('process'));
+    this.process.iterationMsMax = world.profile.applications.iterationMsMax;
     const { storeId, bootCount } = recovered;
     this.identity = { id: node.id, storeId, bootCount, runId };
     const { disk } = node;
@@ -193,6 +196,11 @@ export class WorkerRun implements Endpoint {
     this.process.flush = () => this.flush();
   }
 
+  /** The HTTP server, which is created when the first request arrives. */
+  get api(): WorkerApi {
+    return (this.startedApi ??= new WorkerApi(this.world, this));
+  }
+
   begin(): void {
     this.world.network.attach(this);
     this.process.enter(() => this.worker.start());
@@ -206,6 +214,7 @@ export class WorkerRun implements Endpoint {
     this.process.kill();
     this.worker.end();
     this.world.network.detach(this, reset);
+    this.world.applications.transport.processEnded(this, reset);
   }
 
   /** As the program's slow scrub does: what is corrupt is found though nobody reads it. */

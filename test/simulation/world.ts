@@ -7,15 +7,13 @@ import type { RingRecord } from '../../core/ring/ring-record.js';
 import type { AsideWord } from '../../node/storage/put-aside.js';
 import type { WorkerExpectation } from '../../operator/ports.js';
 import { AccessChanges } from './access-changes.js';
+import { Applications } from './applications/applications.js';
 import { ArchivedLog } from './archived-log.js';
 import { SimulatedClient } from './client.js';
-import { Together } from './together.js';
-import { SimulatedWatcher } from './watcher.js';
 import { ControllerNode } from './controller-node.js';
 import type { Coverage } from './coverage.js';
 import { Disaster } from './disaster.js';
 import type { HistoryCall } from './checkers/history.js';
-import { LockHolders } from './lock-holders.js';
 import { Marks } from './marks.js';
 import { ProtocolInvariants } from './checkers/protocol-invariants.js';
 import { Machine } from './machine.js';
@@ -64,9 +62,7 @@ export class World {
   entrances: readonly WorkerNode[] = this.nodes;
   readonly history: HistoryCall[] = [];
   readonly restoration: Restoration;
-  readonly watchers: SimulatedWatcher[] = [];
-  readonly together: Together;
-  readonly lockHolders: LockHolders;
+  readonly applications: Applications;
   readonly disaster = new Disaster(this);
   readonly access: AccessChanges;
   readonly marks: Marks;
@@ -96,12 +92,6 @@ export class World {
       profile.ringStore,
       (before, after) => this.ringSwapped(before, after),
     );
-    this.together = new Together(
-      profile.partitions,
-      () => this.scheduler.now,
-      profile.clients.watchers === 0 && !profile.restoresAll && !profile.losesMost,
-      !profile.restoresAll,
-    );
     this.access = new AccessChanges(this);
     for (let index = 1; index <= profile.workers; index += 1) this.addWorker(index);
     for (let index = 1; index <= profile.controllers; index += 1) {
@@ -111,13 +101,7 @@ export class World {
     for (let index = 1; index <= profile.clients.count; index += 1) {
       this.clients.push(new SimulatedClient(this, index, random.fork(`client ${index}`)));
     }
-    // What a position stands for changes when a store is restored, or a loss accepted.
-    const isKept = !profile.restoresAll && !profile.losesMost;
-    const watchers = isKept ? profile.clients.watchers : 0;
-    for (let index = 1; index <= watchers; index += 1)
-      this.watchers.push(new SimulatedWatcher(this, random.aside(`watcher ${index}`)));
-    // Who watches is not told of renewals.
-    this.lockHolders = new LockHolders(this, isKept && watchers === 0 ? profile.clients.lockHolders : 0);
+    this.applications = new Applications(this, random.aside('applications'));
   }
 
   private addWorker(index: number): void {
@@ -156,8 +140,6 @@ export class World {
     for (const node of this.nodes) node.start();
     for (const controller of this.controllers) controller.start();
     this.repeats.start();
-    for (const watcher of this.watchers) watcher.start();
-    this.lockHolders.start();
     this.access.start();
     this.marks.start();
   }
@@ -268,7 +250,6 @@ export class World {
   /** All faults end, and what is down starts. */
   heal(): void {
     this.access.stop();
-    this.lockHolders.stop();
     const quiet = { lossChance: 0, duplicateChance: 0, reorderChance: 0 };
     Object.assign(this.network.profile, quiet);
     Object.assign(this.ringStore.profile, { unknownChance: 0, conflictChance: 0 });

@@ -1,23 +1,29 @@
 import { describe, expect, it } from '@jest/globals';
-import { breakRule } from '../../../core/rules.js';
 import { runSeed } from '../../simulation/run.js';
 
-const seeds = [1, 2, 3, 7, 12];
+async function traceOf(seed: number) {
+  const lines: string[] = [];
+  const result = await runSeed({ seed, trace: (line) => lines.push(line) });
+  return { result, lines };
+}
 
 describe('a seed', () => {
-  it.each(seeds)('%i runs the same twice', (seed) => {
-    const [one, other] = [runSeed({ seed }), runSeed({ seed })];
-    expect(one.events).toBeGreaterThan(1_000);
-    expect(other).toEqual(one);
+  it('produces the same trace when it runs again after other seeds', async () => {
+    const seeds = [2, 3, 7];
+    const first = [];
+    for (const seed of seeds) first.push(await traceOf(seed));
+    for (const [index, seed] of seeds.entries()) expect(await traceOf(seed)).toEqual(first[index]);
+    expect(new Set(first.map(({ result }) => result.digest)).size).toBe(seeds.length);
+    for (const { result, lines } of first) {
+      expect(result.failure).toBeNull();
+      expect(lines.filter((line) => line.includes(' /v1/')).length).toBeGreaterThan(20);
+    }
   });
 
-  it('differs from any other seed', () => {
-    const digests = seeds.map((seed) => runSeed({ seed }).digest);
-    expect(new Set(digests).size).toBe(seeds.length);
-  });
-
-  it('is found out when a rule of the protocol is broken in it', () => {
-    const results = seeds.map((seed) => runSeed({ seed, plant: () => breakRule('ack-after-durable') }));
-    expect(results.filter(({ failure }) => failure !== null)).not.toEqual([]);
+  it('restores the global timers, clocks and random sources', async () => {
+    const globals = () => [setTimeout, clearTimeout, setImmediate, Date.now, Math.random];
+    const before = globals();
+    await runSeed({ seed: 3 });
+    expect(globals()).toEqual(before);
   });
 });

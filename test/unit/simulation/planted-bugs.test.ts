@@ -1,6 +1,7 @@
 import { execFileSync } from 'node:child_process';
 import { describe, expect, it } from '@jest/globals';
 import { ruleTexts } from '../../../core/rules.js';
+import { clientMutations } from '../../simulation/applications/client-mutations.js';
 import { placesIn } from '../../simulation/places.js';
 import { findPlantedBugs, nameOf } from '../../simulation/planted-bugs.js';
 import { isWhole, shareOfDay } from '../../simulation/bug-search.js';
@@ -19,6 +20,8 @@ class Any {
   }
 }`;
 
+const mutationNames = [...Object.keys(ruleTexts), ...clientMutations];
+
 describe('planted bugs', () => {
   it('are found in the text of compiled files, comments left out', () => {
     const places = placesIn('core/any.js', text).map(({ rule, name, position }) => [rule, name, position]);
@@ -32,7 +35,7 @@ describe('planted bugs', () => {
 
   it('are there for every rule, each with a name of its own', () => {
     const bugs = findPlantedBugs();
-    expect(new Set(bugs.map(({ rule }) => rule)).size).toBe(Object.keys(ruleTexts).length);
+    expect(new Set(bugs.map(({ rule }) => rule)).size).toBe(mutationNames.length);
     expect(
       bugs.filter(
         ({ rule, place }) => place === null && !bugs.some((bug) => bug.rule === rule && bug.place !== null),
@@ -43,7 +46,7 @@ describe('planted bugs', () => {
 
   it('leave each rule enforced nowhere, once', () => {
     const rules = findPlantedBugs().filter(isWhole);
-    expect(rules.map(({ rule }) => rule)).toEqual(Object.keys(ruleTexts));
+    expect(rules.map(({ rule }) => rule)).toEqual(mutationNames);
   });
 
   it('break a rule where they were planted and nowhere else', () => {

@@ -1,0 +1,31 @@
+/** The checkers of the real client's history detect reintroduced bugs. `--planted-bugs` covers all mutations. */
+import { expect, it } from '@jest/globals';
+import { runJob } from '../../simulation/batch.js';
+import type { MutationName } from '../../simulation/fault-parts.js';
+
+const seedsMax = 20;
+
+it.each<[MutationName, RegExp]>([
+  ['cursor-after-delivery', /^watch (completeness|freshness|state)/],
+  ['watch-needs-quorum', /^watch freshness/],
+  ['retry-budget-refills', /^watch freshness/],
+  ['expiry-matches-version', /^TTL dropped/],
+  ['ttl-clock-is-persisted', /^TTL late/],
+  ['renewal-only-extends', /^lost job/],
+  ['retry-returns-first-result', /^applied field/],
+  ['lock-counts-from-request', /^lock exclusion/],
+  ['lock-checks-wall-clock', /^lock exclusion/],
+])(
+  'detects the mutation %s',
+  async (rule, checker) => {
+    const bug = { rule, place: null };
+    let [seed, found] = [0, ''];
+    while (found === '' && seed < seedsMax) {
+      seed += 1;
+      found = (await runJob({ seed, bug, planted: true })).failure?.found ?? '';
+    }
+    expect(found).toMatch(checker);
+    expect((await runJob({ seed, bug, planted: false })).failure).toBeNull();
+  },
+  300_000,
+);
