@@ -81,12 +81,12 @@ export function keyTransaction(
 
 /** Returns the transaction operations of a put. */
 export function operationsOfPut(
-  { key, value, contentType, expiry, notBeforeMs = 0 }: Put,
+  { key, value, contentType, expiry, notBeforeMs }: Put,
   wallMs = 0,
 ): TransactionOperation[] {
   const put: TransactionOperation = { ...noArguments, type: 'put', key, contentType, value };
   const operations = expiry === null ? [put] : [put, expiryOperation(key, expiry, wallMs)];
-  if (notBeforeMs > wallMs)
+  if (notBeforeMs !== undefined && notBeforeMs > wallMs)
     operations.push({ ...noArguments, type: 'defer', key, by: Math.ceil(notBeforeMs - wallMs) });
   return operations;
 }

@@ -1,0 +1,15 @@
+import { expect, it } from '@jest/globals';
+import { operationsOfPut } from '../../../node/service/store-operations.js';
+import type { Put } from '../../../node/service/write.js';
+
+const put: Put = {
+  ...{ type: 'put', key: Buffer.from('k'), value: Buffer.from('v'), contentType: '' },
+  condition: { type: 'none', versions: null },
+  expiry: { type: 'ttl', ttlMs: 1_000 },
+};
+
+it('delays a put only if it has a start time, even if the wall clock is before 1970', () => {
+  const typesOf = (write: Put) => operationsOfPut(write, -5_000).map(({ type }) => type);
+  expect(typesOf(put)).toEqual(['put', 'expire']);
+  expect(typesOf({ ...put, notBeforeMs: 0 })).toEqual(['put', 'expire', 'defer']);
+});
