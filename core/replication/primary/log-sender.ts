@@ -215,8 +215,9 @@ export class LogSender {
     if (message.reason === 'busy') return this.rest(progress, leader);
     if (message.round <= progress.rewoundAtRound) return;
     if (message.round > progress.matchRound && message.lastSeq < progress.matchSeq) {
-      this.distrust(replica, leader, progress);
-      return;
+      if (progress.voter) return this.distrust(replica, leader, progress);
+      // The replica of a learner is deleted when it is dropped, and it may have been added again since.
+      progress.matchSeq = message.lastSeq;
     }
     progress.rewoundAtRound = leader.round;
     progress.nextSeq = Math.min(Math.max(message.lastSeq, progress.matchSeq), replica.log.lastSeq) + 1;

@@ -1,6 +1,6 @@
 import { describe, expect, it } from '@jest/globals';
 import { defaultLimits } from '../../../core/limits.js';
-import { ScriptedWorker } from './harness.js';
+import { ScriptedWorker, voters } from './harness.js';
 
 function written(count: number): ScriptedWorker {
   const a = new ScriptedWorker();
@@ -33,6 +33,27 @@ describe('a backup that lost what it had acknowledged in the epoch', () => {
     a.from('b', { ...refusal, round: 99, reason: 'gap', lastSeq: 3 });
     expect(a.replica.leader?.peers.get('b')?.state).toBe('inSync');
     expect(a.take('b', 'lostEntries')).toEqual([]);
+  });
+});
+
+describe('a follower that refuses entries because it holds less than it acknowledged', () => {
+  const refusal = { type: 'refusal', partition: 0, epoch: 2, promisedEpoch: 2, round: 99, reason: 'gap', lastSeq: 1 } as const;
+
+  it('is told that its disk lost entries if it is a voter', () => {
+    const a = written(3);
+    a.from('b', refusal);
+    expect(a.take('b', 'lostEntries')).toHaveLength(1);
+  });
+
+  it('is sent the entries again if it is a learner, whose replica may have been deleted meanwhile', () => {
+    const a = written(3);
+    a.publish({ epoch: 2, voters: voters.filter(({ id }) => id !== 'b'), learners: voters.filter(({ id }) => id === 'b') });
+    a.settle();
+    a.sent.length = 0;
+    a.from('b', refusal);
+    a.settle();
+    expect(a.take('b', 'lostEntries')).toEqual([]);
+    expect(a.take('b', 'append').flatMap(({ entries }) => entries)).toHaveLength(2);
   });
 });
 
