@@ -7,7 +7,6 @@ import { logStart } from '../../core/protocol/changes.js';
 import { thresholds } from '../../core/thresholds.js';
 import type { Clock, LocalReplicas } from '../ports.js';
 
-
 /** Maximum time for which partitions that are waiting for a quorum delay the results of other partitions. */
 const quorumWaitMs = 1_000;
 

@@ -64,7 +64,8 @@ async function injectFaults(history: History, workers: string[], endsAt: number)
       await disrupt(async () => {
         const controller = random.chance(0.2) ? await cluster.controllerPid() : undefined;
         const pids = await Promise.all(victims.map((worker) => cluster.pidOf(worker)));
-        for (const pid of controller === undefined ? pids : [...pids, controller]) process.kill(pid, 'SIGKILL');
+        for (const pid of controller === undefined ? pids : [...pids, controller])
+          process.kill(pid, 'SIGKILL');
         await Promise.all(victims.map((worker, index) => cluster.backAfter(worker, pids[index] ?? 0)));
       });
       kills += victims.length;
@@ -91,7 +92,11 @@ it(
       history.setHealthy(true, now());
       await workloads.writeWithTtl(longLived, durationMs / 1_000 + 3_600);
       workloads.start();
-      kills = await injectFaults(history, workers.map(({ id }) => id), now() + durationMs);
+      kills = await injectFaults(
+        history,
+        workers.map(({ id }) => id),
+        now() + durationMs,
+      );
       await workloads.stopWriters();
       await workloads.probeWatchers();
       await workloads.readTtl(longLived);
@@ -101,7 +106,8 @@ it(
       stopRecording();
     }
 
-    const acknowledged = (kind: string) => history.writes.filter((write) => write.kind === kind && write.outcome === 'applied');
+    const acknowledged = (kind: string) =>
+      history.writes.filter((write) => write.kind === kind && write.outcome === 'applied');
     const activity = {
       kills,
       puts: acknowledged('put').length,

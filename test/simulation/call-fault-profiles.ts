@@ -61,7 +61,11 @@ export const callFaultProfiles: Partial<Record<MutationName, FaultProfile>> = {
   // A late answer to a superseded request moves the feed backwards.
   'feed-without-gaps': (profile) => {
     watchesDuringFailovers(profile);
-    Object.assign(profile.applications, { pauseMs: 20, congestionChance: 1, processes: { watcher: 8, register: 8 } });
+    Object.assign(profile.applications, {
+      pauseMs: 20,
+      congestionChance: 1,
+      processes: { watcher: 8, register: 8 },
+    });
     Object.assign(profile.network, { delayMs: 1, jitterMs: 1, reorderChance: 0.15, lateMs: 500 });
     Object.assign(profile, { partitions: 8, chaosMs: 20_000, awayMs: 100 });
     faults(profile, { drain: 3, slowLink: 1 }, 200);
@@ -75,7 +79,8 @@ export const callFaultProfiles: Partial<Record<MutationName, FaultProfile>> = {
     run(profile, { watcher: 10, register: 1 }, { pauseMs: 500 });
     profile.lasting = 'cutOff';
   },
-  'retry-budget-refills': (profile) => run(profile, { watcher: 3, register: 1 }, { pauseMs: 500, proxyOutageMs: 9_000 }),
+  'retry-budget-refills': (profile) =>
+    run(profile, { watcher: 3, register: 1 }, { pauseMs: 500, proxyOutageMs: 9_000 }),
   'lock-counts-from-request': pausedLockHolders,
   'lock-checks-wall-clock': pausedLockHolders,
   'list-joins-memory': listings,

@@ -191,14 +191,19 @@ class SeedRun {
 
   private async probeWatchers(): Promise<void> {
     const { applications } = this.world;
-    if (applications.isCheckable) await this.awaitTask('probing the watchers', applications.workloads.probeWatchers());
+    if (applications.isCheckable)
+      await this.awaitTask('probing the watchers', applications.workloads.probeWatchers());
   }
 
   private pass(ms: number): Promise<void> {
     return this.world.scheduler.advanceTo(this.world.scheduler.now + ms);
   }
 
-  private async awaitWhole(phase: string, boundMs: number, look = () => differenceFromWhole(this.world)): Promise<void> {
+  private async awaitWhole(
+    phase: string,
+    boundMs: number,
+    look = () => differenceFromWhole(this.world),
+  ): Promise<void> {
     const { scheduler } = this.world;
     const until = scheduler.now + boundMs;
     let difference: string | undefined = 'nothing yet';

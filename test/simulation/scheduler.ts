@@ -101,7 +101,8 @@ export class Scheduler {
     this.pop();
     this.now = next.time;
     this.executed += 1;
-    if (this.executed > this.eventsMax) throw new SimulationFailure('bound', `more than ${this.eventsMax} events`);
+    if (this.executed > this.eventsMax)
+      throw new SimulationFailure('bound', `more than ${this.eventsMax} events`);
     this.mix(next.labelHash);
     this.mixNumber(next.time);
     next.run();

@@ -67,7 +67,9 @@ async function* readEvents(
       const events = (unparsed + Buffer.from(chunk).toString('latin1')).split('\n\n');
       unparsed = events.pop() ?? '';
       for (const event of events)
-        yield Object.fromEntries([...event.matchAll(/^(\w+): (.*)$/gm)].map(([, name = '', text]) => [name, text]));
+        yield Object.fromEntries(
+          [...event.matchAll(/^(\w+): (.*)$/gm)].map(([, name = '', text]) => [name, text]),
+        );
     }
   } catch {
     // The caller reconnects.

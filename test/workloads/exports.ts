@@ -7,7 +7,13 @@ import { prefixes } from './keys.js';
 import { readExpiry } from './sessions.js';
 import { deleteRange, listAndRecord } from './writers.js';
 
-const exported = [prefixes.rateLimits, prefixes.rateLimits, prefixes.cache, prefixes.sessions, prefixes.registers];
+const exported = [
+  prefixes.rateLimits,
+  prefixes.rateLimits,
+  prefixes.cache,
+  prefixes.sessions,
+  prefixes.registers,
+];
 
 export async function exportAndImport(actor: Actor): Promise<void> {
   const { random } = actor;

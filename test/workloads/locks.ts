@@ -29,7 +29,14 @@ export async function workUnder(
 ): Promise<Hold | undefined> {
   if (signal.aborted) return undefined;
   const noticeMs = timerTolerance * lookEveryMs(1_000 * ttl);
-  const hold = { key, holder: actor.name, token: parseVersion(token), noticeMs, start: actor.now(), end: Infinity };
+  const hold = {
+    key,
+    holder: actor.name,
+    token: parseVersion(token),
+    noticeMs,
+    start: actor.now(),
+    end: Infinity,
+  };
   actor.history.holds.push(hold);
   await actor.sleep(actor.random.between(0, 1_000 * ttl * actor.random.pick([0.2, 2])), signal);
   hold.end = actor.now();

@@ -19,7 +19,9 @@ export function produce(actor: Actor): Promise<unknown> {
 
 function appendJob(actor: Actor, queue: string, delay = 0): Promise<unknown> {
   const value = actor.unique();
-  return actor.write({ kind: 'append', key: queue, value, delayMs: 1_000 * delay }, () => append(actor.kv, queue, value, { delay }));
+  return actor.write({ kind: 'append', key: queue, value, delayMs: 1_000 * delay }, () =>
+    append(actor.kv, queue, value, { delay }),
+  );
 }
 
 /** Processes jobs until the workload ends. Some handlers fail, and some outlast the TTL of the claim. */

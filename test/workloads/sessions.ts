@@ -20,7 +20,8 @@ export async function useSession(actor: Actor): Promise<void> {
     // The key is deleted about 100 ms after its deadline, so a late call races with the deletion.
     await actor.sleep(1_000 * ttl * (random.chance(0.5) ? random.next() : 1) + random.between(0, 150));
     const choice = random.next();
-    if (choice < 0.6) await actor.write({ kind: 'renew', key, ttlMs: 1_000 * ttl }, () => renew(kv, key, ttl));
+    if (choice < 0.6)
+      await actor.write({ kind: 'renew', key, ttlMs: 1_000 * ttl }, () => renew(kv, key, ttl));
     else if (choice < 0.75) await actor.put(key, { ttl: 'keep' });
     else if (choice < 0.85) await update(actor, key);
     else await readExpiry(actor, key);
@@ -42,7 +43,8 @@ export async function readExpiry(actor: Actor, prefix: string): Promise<void> {
   const target = targetOf('/v1/keys', { prefix, values: 'true', expires: 'true' });
   const page = await ask<ExpiryPage>(storeOf(actor.kv), { method: 'GET', target, field: 'keys' });
   for (const { key, expiresIn, ...entry } of page.keys) {
-    const expiry = expiresIn === undefined ? { expires: false } : { expires: true, remainingMs: 1_000 * expiresIn };
+    const expiry =
+      expiresIn === undefined ? { expires: false } : { expires: true, remainingMs: 1_000 * expiresIn };
     actor.history.reads.push({ key, start, end: actor.now(), row: { ...rowOf(entry), ...expiry } });
   }
 }

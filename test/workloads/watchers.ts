@@ -17,7 +17,12 @@ export interface View {
  *
  * @param view - The view to keep up to date. It is given if the watch starts with the initial state.
  */
-export async function follow(actor: Actor, prefix: string, changes: AsyncIterable<Change<string>>, view?: View): Promise<void> {
+export async function follow(
+  actor: Actor,
+  prefix: string,
+  changes: AsyncIterable<Change<string>>,
+  view?: View,
+): Promise<void> {
   const { history } = actor;
   const values = new Map<string, string>();
   if (view !== undefined) view.values = values;

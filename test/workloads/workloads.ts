@@ -18,13 +18,23 @@ import { claimManually, consume, produce } from './queues.js';
 import { readExpiry, useSession } from './sessions.js';
 import { follow, keepMirror } from './watchers.js';
 import type { View } from './watchers.js';
-import { incrementCounter, incrementRateLimit, listAndRecord, transfer, useCache, useRegister } from './writers.js';
+import {
+  incrementCounter,
+  incrementRateLimit,
+  listAndRecord,
+  transfer,
+  useCache,
+  useRegister,
+} from './writers.js';
 
 export interface Environment {
   /** Returns the true time in milliseconds. */
   now: () => number;
   /** Runs `main` as an application process, and settles when it does. */
-  spawn(name: string, main: (network: Pick<ActorOptions, 'endpoints' | 'fetch'>) => Promise<void>): Promise<void>;
+  spawn(
+    name: string,
+    main: (network: Pick<ActorOptions, 'endpoints' | 'fetch'>) => Promise<void>,
+  ): Promise<void>;
 }
 
 /** The step that each kind of writer repeats, and its mean pause as a multiple of `Mix.pauseMs`. */
@@ -54,7 +64,13 @@ export interface Mix {
 }
 
 /** A prefix that is listed several times is watched more often. */
-const watchedPrefixes = [...registerGroups, ...registerGroups, prefixes.registers, prefixes.cache, prefixes.all];
+const watchedPrefixes = [
+  ...registerGroups,
+  ...registerGroups,
+  prefixes.registers,
+  prefixes.cache,
+  prefixes.all,
+];
 /** No key under these prefixes is permanent. */
 const expiringPrefixes = [prefixes.sessions, prefixes.locks, prefixes.cache, prefixes.rateLimits];
 const pollMs = 500;
@@ -151,7 +167,11 @@ export class Workloads {
     return this.spawn(`auditor${this.audits}`, new AbortController(), main);
   }
 
-  private spawn(name: string, { signal }: AbortController, main: (actor: Actor) => Promise<void>): Promise<void> {
+  private spawn(
+    name: string,
+    { signal }: AbortController,
+    main: (actor: Actor) => Promise<void>,
+  ): Promise<void> {
     const { history, environment } = this;
     const random = this.random.aside(name);
     return environment.spawn(name, (network) =>

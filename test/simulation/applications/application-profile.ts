@@ -27,7 +27,14 @@ export interface ApplicationProfile extends Mix {
 export function noApplications(): ApplicationProfile {
   return {
     ...{ processes: {}, pauseMs: 200, lossChance: 0, hostFaultChance: 0, congestionChance: 0 },
-    ...{ proxyOutageMs: 0, restartsWhenIdle: false, iterationMsMax: 0, pageRows: Infinity, pageBytes: Infinity, thresholds: {} },
+    ...{
+      proxyOutageMs: 0,
+      restartsWhenIdle: false,
+      iterationMsMax: 0,
+      pageRows: Infinity,
+      pageBytes: Infinity,
+      thresholds: {},
+    },
   };
 }
 

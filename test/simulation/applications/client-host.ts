@@ -31,7 +31,9 @@ export class ClientHost {
     const now = () => machine.now() - this.uncountedMs;
     const wall = () => (isMutated('lock-checks-wall-clock') ? now() : machine.wall() - this.uncountedMs);
     this.machine = machine;
-    this.runtime = new VirtualRuntime(scheduler, { now, wall, rate: machine.rate }, random, (run) => this.enter(run));
+    this.runtime = new VirtualRuntime(scheduler, { now, wall, rate: machine.rate }, random, (run) =>
+      this.enter(run),
+    );
   }
 
   get isCutOff(): boolean {
@@ -52,7 +54,9 @@ export class ClientHost {
     const until = Math.max(this.pausedUntil, scheduler.hangingUntil ?? 0);
     if (scheduler.hangingUntil !== null || scheduler.now < until) {
       this.history.pauses.push({ actor: this.name, start: scheduler.now, end: until + resumeDelayMs });
-      return scheduler.schedule(until + resumeDelayMs - scheduler.now, 'application resumes', () => this.enter(callback));
+      return scheduler.schedule(until + resumeDelayMs - scheduler.now, 'application resumes', () =>
+        this.enter(callback),
+      );
     }
     scheduler.expectMicrotasks();
     this.runtime.run(callback);

@@ -59,7 +59,9 @@ export class IncomingResponse {
   }
 
   private progress(): Promise<void> {
-    return this.error === undefined ? new Promise((resolve) => (this.wake = resolve)) : Promise.reject(this.error);
+    return this.error === undefined
+      ? new Promise((resolve) => (this.wake = resolve))
+      : Promise.reject(this.error);
   }
 
   private parseHead(): void {

@@ -65,7 +65,11 @@ type Callback = (...parameters: unknown[]) => void;
 /** Replaces the global timers, clocks and random sources. Returns a function that restores them. */
 export function installVirtualRuntime(): () => void {
   const restorers: (() => void)[] = [];
-  const replace = (owner: object, name: string, virtual: (runtime: VirtualRuntime, ...rest: never[]) => unknown) => {
+  const replace = (
+    owner: object,
+    name: string,
+    virtual: (runtime: VirtualRuntime, ...rest: never[]) => unknown,
+  ) => {
     const descriptor = Object.getOwnPropertyDescriptor(owner, name);
     const original = Reflect.get(owner, name) as (...parameters: unknown[]) => unknown;
     const value = (...parameters: never[]) => {

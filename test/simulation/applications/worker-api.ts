@@ -22,7 +22,9 @@ export class WorkerApi {
   ) {
     const { process, name, worker } = run;
     const random = world.random.aside(`API of ${run.identity.runId}`);
-    const runtime = new VirtualRuntime(world.scheduler, process.machine, random, (callback) => process.enter(callback));
+    const runtime = new VirtualRuntime(world.scheduler, process.machine, random, (callback) =>
+      process.enter(callback),
+    );
     process.runInContext = (callback) => runtime.run(callback);
     const notSimulated = () => {
       throw new Error('the status views are not simulated');
@@ -30,7 +32,12 @@ export class WorkerApi {
     this.api = createApi({
       workerId: name,
       store: this.store(),
-      views: { ring: () => worker.ring(), status: notSimulated, explain: notSimulated, activity: notSimulated },
+      views: {
+        ring: () => worker.ring(),
+        status: notSimulated,
+        explain: notSimulated,
+        activity: notSimulated,
+      },
       probes: { live: () => null, ready: () => null, started: () => null },
       limits: world.profile.limits,
       clock: process.machine,
@@ -70,7 +77,10 @@ export class WorkerApi {
       read: (operation, done) => inProcess(() => gateway.read(operation, resuming(done))),
       history: (query, done) => inProcess(() => gateway.history(query, resuming(done))),
       list: (query, done) => {
-        const page = { limit: Math.min(query.limit, pageRows), bytesMax: Math.min(query.bytesMax, pageBytes) };
+        const page = {
+          limit: Math.min(query.limit, pageRows),
+          bytesMax: Math.min(query.bytesMax, pageBytes),
+        };
         inProcess(() => gateway.list({ ...query, ...page }, resuming(done)));
       },
       watch: (request, sink) => gateway.watch(request, this.checkedSink(sink)),
@@ -101,7 +111,10 @@ export class WorkerApi {
     const ignore = () => undefined;
     const error: Logger['error'] = (message, fields) => {
       if (fields?.reason === undefined) return;
-      const failure = new SimulationFailure('exception', `${this.run.name}: ${message}: ${JSON.stringify(fields)}`);
+      const failure = new SimulationFailure(
+        'exception',
+        `${this.run.name}: ${message}: ${JSON.stringify(fields)}`,
+      );
       this.world.scheduler.abort(failure);
       // After a fatal error, the caller would exit the real process.
       throw failure;

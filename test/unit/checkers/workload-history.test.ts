@@ -36,7 +36,16 @@ function event(seq: number, fields: Partial<WatchEvent> = {}): WatchEvent {
 }
 
 function session(events: WatchEvent[], fields: Partial<WatchSession> = {}): WatchSession {
-  return { watcher: 'w', prefix: 'k', initial: new Map(), start: 0, liveAt: 1, end: Infinity, events, ...fields };
+  return {
+    watcher: 'w',
+    prefix: 'k',
+    initial: new Map(),
+    start: 0,
+    liveAt: 1,
+    end: Infinity,
+    events,
+    ...fields,
+  };
 }
 
 describe('watch checkers', () => {
@@ -66,9 +75,14 @@ describe('watch checkers', () => {
   });
 
   it('reject a gap that only another watcher reveals', () => {
-    const history = { writes: [put(1), failed(2, 'unknown'), put(3)], watches: [session([event(1), event(3)])] };
+    const history = {
+      writes: [put(1), failed(2, 'unknown'), put(3)],
+      watches: [session([event(1), event(3)])],
+    };
     expect(rejectedBy(history)).toEqual([]);
-    expect(rejectedBy({ ...history, watches: [...history.watches, session(all)] })).toEqual(['watch completeness']);
+    expect(rejectedBy({ ...history, watches: [...history.watches, session(all)] })).toEqual([
+      'watch completeness',
+    ]);
   });
 
   it('reject a silent or slow watch, unless the cluster was unhealthy or the watch ended in time', () => {
@@ -88,7 +102,10 @@ describe('watch checkers', () => {
   it('reject a local copy with a stale, missing or deleted key', () => {
     const finalState = new Map(Object.entries({ k1: 'new', other: 'x' }));
     const check = (values: Record<string, string>) =>
-      rejectedBy({ finalState, finalViews: [{ watcher: 'w', prefix: 'k', values: new Map(Object.entries(values)) }] });
+      rejectedBy({
+        finalState,
+        finalViews: [{ watcher: 'w', prefix: 'k', values: new Map(Object.entries(values)) }],
+      });
     expect(check({ k1: 'new' })).toEqual([]);
     expect(check({ k1: 'old' })).toEqual(['watch state']);
     expect(check({})).toEqual(['watch state']);
@@ -100,10 +117,21 @@ describe('watch checkers', () => {
 describe('TTL checkers', () => {
   const created = put(1, { ttlMs: 10_000 });
   const writes = [created];
-  const renewal: Write = { kind: 'renew', key: 'k', ttlMs: 10_000, start: 8_000, end: 8_010, outcome: 'applied' };
+  const renewal: Write = {
+    kind: 'renew',
+    key: 'k',
+    ttlMs: 10_000,
+    start: 8_000,
+    end: 8_010,
+    outcome: 'applied',
+  };
 
   it('accept a key that expires on time', () => {
-    const reads = [read(500, null), read(6_000, 1, { expires: true, remainingMs: 5_000 }), read(11_100, null)];
+    const reads = [
+      read(500, null),
+      read(6_000, 1, { expires: true, remainingMs: 5_000 }),
+      read(11_100, null),
+    ];
     expect(rejectedBy({ writes, reads })).toEqual([]);
   });
 
@@ -122,7 +150,9 @@ describe('TTL checkers', () => {
   it('reject the loss of a permanent key, unless a range delete explains it', () => {
     const history = { writes: [put(1)], reads: [read(50_000, null)] };
     expect(rejectedBy(history)).toEqual(['TTL early']);
-    expect(rejectedBy({ ...history, rangeDeletes: [{ prefix: 'k', start: 2_000, end: Infinity }] })).toEqual([]);
+    expect(rejectedBy({ ...history, rangeDeletes: [{ prefix: 'k', start: 2_000, end: Infinity }] })).toEqual(
+      [],
+    );
   });
 
   it('reject a key that is reported as permanent, unless a write made it so', () => {
@@ -143,7 +173,8 @@ describe('TTL checkers', () => {
       { start: 0, end: 10_000 },
       { start: 11_000, end: Infinity },
     ];
-    const check = (remainingMs: number) => rejectedBy({ writes, healthy, reads: [read(11_000, 1, { remainingMs })] });
+    const check = (remainingMs: number) =>
+      rejectedBy({ writes, healthy, reads: [read(11_000, 1, { remainingMs })] });
     expect(check(5_000)).toEqual([]);
     expect(check(10_000)).toEqual(['TTL late']);
   });
@@ -152,7 +183,9 @@ describe('TTL checkers', () => {
     const history = { writes: [created, put(2, { key: 'd', owner: 'k' })] };
     const ownerGone = read(12_000, null);
     expect(rejectedBy({ ...history, reads: [read(11_995, 2, {}, 'd'), ownerGone] })).toEqual([]);
-    expect(rejectedBy({ ...history, reads: [ownerGone, read(12_100, 2, {}, 'd')] })).toEqual(['dependent keys']);
+    expect(rejectedBy({ ...history, reads: [ownerGone, read(12_100, 2, {}, 'd')] })).toEqual([
+      'dependent keys',
+    ]);
     expect(rejectedBy({ ...history, finalState: new Map([['d', 'v2']]) })).toEqual(['dependent keys']);
   });
 });
@@ -176,7 +209,8 @@ describe('the exclusion checker', () => {
   });
 
   it('excuses a paused holder only until it can notice the loss, and only if it reports the loss', () => {
-    const check = (first: Hold, actor = 'a') => rejectedBy({ holds: [first, second], pauses: [{ actor, start: 50, end: 150 }] });
+    const check = (first: Hold, actor = 'a') =>
+      rejectedBy({ holds: [first, second], pauses: [{ actor, start: 50, end: 150 }] });
     expect(check(hold('a', 1, 0, 160))).toEqual([]);
     expect(check(hold('a', 1, 0, 161))).toEqual(['lock exclusion']);
     expect(check(hold('a', 1, 0, 160), 'b')).toEqual(['lock exclusion']);
@@ -189,7 +223,15 @@ describe('job checkers', () => {
   const finalState = new Map([['q/~dead/1', 'v1']]);
   const delivery = (number: number, fields: Partial<Delivery> = {}): Delivery => {
     const attempt = { number, max: 2 };
-    return { key: 'q/1', value: 'v1', version: version(10 + number), at: 3_000, attempt, finished: false, ...fields };
+    return {
+      key: 'q/1',
+      value: 'v1',
+      version: version(10 + number),
+      at: 3_000,
+      attempt,
+      finished: false,
+      ...fields,
+    };
   };
 
   it('accept a job that was finished, is still stored or was never acknowledged', () => {
@@ -205,7 +247,11 @@ describe('job checkers', () => {
   it.each<[string, Delivery, string]>([
     ['a job that was stored twice', delivery(2, { key: 'q/2' }), 'job claims'],
     ['two claims with one version', delivery(2, { version: version(11) }), 'job claims'],
-    ['a claim that keeps the version of the append', delivery(0, { version: version(1), attempt: undefined }), 'job claims'],
+    [
+      'a claim that keeps the version of the append',
+      delivery(0, { version: version(1), attempt: undefined }),
+      'job claims',
+    ],
     ['an attempt that is not counted', delivery(1, { version: version(12) }), 'job attempts'],
     ['an attempt above the limit', delivery(3), 'job attempts'],
     ['a delivery before the delay has passed', delivery(2, { at: 1_500 }), 'job attempts'],
@@ -217,8 +263,12 @@ describe('job checkers', () => {
 describe('write checkers', () => {
   it('reject "applied: nothing" from the client for a value that was observed', () => {
     expect(rejectedBy({ writes: [failed(1, 'unknown')], reads: [read(2_000, 1)] })).toEqual([]);
-    expect(rejectedBy({ writes: [failed(1, 'nothing')], reads: [read(2_000, 1)] })).toEqual(['applied field']);
-    expect(rejectedBy({ writes: [failed(1, 'nothing')], watches: [session([event(1)])] })).toEqual(['applied field']);
+    expect(rejectedBy({ writes: [failed(1, 'nothing')], reads: [read(2_000, 1)] })).toEqual([
+      'applied field',
+    ]);
+    expect(rejectedBy({ writes: [failed(1, 'nothing')], watches: [session([event(1)])] })).toEqual([
+      'applied field',
+    ]);
   });
 
   it('reject "applied: nothing" from the server for a retry of an applied write', () => {
@@ -240,7 +290,8 @@ describe('write checkers', () => {
       return { kind: 'increment', key: 'n', start: 0, end: 1, outcome, count };
     };
     const writes = [increment('applied', 1), increment('unknown'), increment('nothing')];
-    const check = (final: string, calls = writes) => rejectedBy({ writes: calls, finalState: new Map([['n', final]]) });
+    const check = (final: string, calls = writes) =>
+      rejectedBy({ writes: calls, finalState: new Map([['n', final]]) });
     expect(['0', '1', '2', '3'].map((final) => check(final))).toEqual([['counters'], [], [], ['counters']]);
     expect(check('2', [...writes, increment('applied', 1)])).toEqual(['counters']);
   });

@@ -37,7 +37,15 @@ describe('a backup that lost what it had acknowledged in the epoch', () => {
 });
 
 describe('a follower that refuses entries because it holds less than it acknowledged', () => {
-  const refusal = { type: 'refusal', partition: 0, epoch: 2, promisedEpoch: 2, round: 99, reason: 'gap', lastSeq: 1 } as const;
+  const refusal = {
+    type: 'refusal',
+    partition: 0,
+    epoch: 2,
+    promisedEpoch: 2,
+    round: 99,
+    reason: 'gap',
+    lastSeq: 1,
+  } as const;
 
   it('is told that its disk lost entries if it is a voter', () => {
     const a = written(3);
@@ -47,7 +55,11 @@ describe('a follower that refuses entries because it holds less than it acknowle
 
   it('is sent the entries again if it is a learner, whose replica may have been deleted meanwhile', () => {
     const a = written(3);
-    a.publish({ epoch: 2, voters: voters.filter(({ id }) => id !== 'b'), learners: voters.filter(({ id }) => id === 'b') });
+    a.publish({
+      epoch: 2,
+      voters: voters.filter(({ id }) => id !== 'b'),
+      learners: voters.filter(({ id }) => id === 'b'),
+    });
     a.settle();
     a.sent.length = 0;
     a.from('b', refusal);

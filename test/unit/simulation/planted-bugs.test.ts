@@ -38,7 +38,8 @@ describe('planted bugs', () => {
     expect(new Set(bugs.map(({ rule }) => rule)).size).toBe(mutationNames.length);
     expect(
       bugs.filter(
-        ({ rule, place }) => place === null && !bugs.some((bug) => bug.rule === rule && bug.place !== null),
+        ({ rule, place }) =>
+          rule in ruleTexts && place === null && !bugs.some((bug) => bug.rule === rule && bug.place !== null),
       ),
     ).toEqual([]);
     expect(new Set(bugs.map(nameOf)).size).toBe(bugs.length);

@@ -25,7 +25,8 @@ export function checkClaims({ writes, deliveries }: History): Finding {
     keys.set(value, key);
     const claim = `version ${versionText(version)} of job ${key}`;
     const first = appendedAs.get(value);
-    if (first !== undefined && compareVersions(version, first) <= 0) return `the claim did not change ${claim}`;
+    if (first !== undefined && compareVersions(version, first) <= 0)
+      return `the claim did not change ${claim}`;
     if (claims.has(claim)) return `${claim} was claimed twice`;
     claims.add(claim);
   }
@@ -36,7 +37,9 @@ export function checkClaims({ writes, deliveries }: History): Finding {
 export function checkAttempts({ writes, deliveries }: History): Finding {
   const appends = new Map(writes.map((write) => [write.value, write]));
   const lastAttempts = new Map<string, number>();
-  for (const { key, value, at, attempt } of deliveries.toSorted((a, b) => compareVersions(a.version, b.version))) {
+  for (const { key, value, at, attempt } of deliveries.toSorted((a, b) =>
+    compareVersions(a.version, b.version),
+  )) {
     const { start = -Infinity, delayMs = 0 } = appends.get(value) ?? {};
     if (at < start + delayMs * (1 - driftMax)) return `job ${key} was delivered before its delay had passed`;
     if (attempt === undefined) continue;

@@ -15,8 +15,10 @@ export function checkExclusion(history: History): Finding {
     for (const hold of inOrder.toReversed()) {
       if (next !== undefined) {
         const [older, newer] = [hold, next].map(({ holder, token }) => `${holder} (${versionText(token)})`);
-        if (compareVersions(hold.token, next.token) === 0) return `${older} and ${newer} have the same token for ${key}`;
-        if (hold.end > next.start && hold.end > mustStopBy(history, hold, next.start)) return `${older} still held ${key} after ${newer} had started`;
+        if (compareVersions(hold.token, next.token) === 0)
+          return `${older} and ${newer} have the same token for ${key}`;
+        if (hold.end > next.start && hold.end > mustStopBy(history, hold, next.start))
+          return `${older} still held ${key} after ${newer} had started`;
       }
       if (next === undefined || hold.start < next.start) next = hold;
     }

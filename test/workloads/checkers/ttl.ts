@@ -22,13 +22,16 @@ function effectiveWrites({ writes }: History): Map<string, Write[]> {
 export function checkNeverEarly(history: History): Finding {
   const writesByKey = effectiveWrites(history);
   const deletedFrom = (key: string) =>
-    Math.min(...history.rangeDeletes.filter(({ prefix }) => key.startsWith(prefix)).map(({ start }) => start));
+    Math.min(
+      ...history.rangeDeletes.filter(({ prefix }) => key.startsWith(prefix)).map(({ start }) => start),
+    );
   for (const { key, start, end, row } of observations(history)) {
     const writes = row === null ? (writesByKey.get(key) ?? []) : [];
     const [created] = writes;
     if (created?.kind !== 'put' || created.outcome !== 'applied') continue;
     if (created.owner !== undefined || created.keepsExpiry === true) continue;
-    if (!writes.every((write) => write === created || write.kind === 'renew' || write.keepsExpiry === true)) continue;
+    if (!writes.every((write) => write === created || write.kind === 'renew' || write.keepsExpiry === true))
+      continue;
     // A watch event has no start: it reports a deletion, which follows the only creation of the key.
     if ((start !== -Infinity && start < created.end) || end >= deletedFrom(key)) continue;
     const deadlines = writes
@@ -58,7 +61,8 @@ export function checkBoundedLateness(history: History): Finding {
     if (timed.length === 0) continue;
     const excessMs = (write: Write) => {
       const faults = history.healthy.filter((period) => period.end > write.start && period.end <= end).length;
-      const allowedMs = lateMsMax + faults * lostPerFaultMs + (write.outcome === 'unknown' ? requestDeadlineMs : 0);
+      const allowedMs =
+        lateMsMax + faults * lostPerFaultMs + (write.outcome === 'unknown' ? requestDeadlineMs : 0);
       const livedMs = healthyMs(history, write.end, start) * (1 - driftMax);
       return livedMs + (row?.remainingMs ?? 0) - (write.ttlMs ?? Infinity) - allowedMs;
     };

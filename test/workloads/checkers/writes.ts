@@ -53,7 +53,9 @@ export function checkBalances({ balances }: History): Finding {
 
 /** Checks that a value written before a successful range delete is not read after it. */
 export function checkRangeDeletes({ writes, reads, rangeDeletes }: History): Finding {
-  const writtenAt = new Map(writes.filter(({ outcome }) => outcome === 'applied').map(({ value, end }) => [value, end]));
+  const writtenAt = new Map(
+    writes.filter(({ outcome }) => outcome === 'applied').map(({ value, end }) => [value, end]),
+  );
   for (const { key, row, start } of reads) {
     const at = row === null ? undefined : writtenAt.get(row.value);
     if (at === undefined) continue;
@@ -85,7 +87,9 @@ export function checkRegisters({ writes, reads }: History): Finding {
 
 function preconditionOf({ condition }: Write): Precondition {
   if (condition === undefined) return { type: 'none', versions: null };
-  return condition === 'absent' ? { type: 'ifNoneMatch', versions: null } : { type: 'ifMatch', versions: [condition] };
+  return condition === 'absent'
+    ? { type: 'ifNoneMatch', versions: null }
+    : { type: 'ifMatch', versions: [condition] };
 }
 
 function resultOf({ outcome, version }: Write): WriteResult {
