@@ -7,6 +7,7 @@ import type { FetchInit } from './fetch.js';
 import { answerOf, bytesOf, keyProblem, problem, shown } from './memory-answer.js';
 import type { MemoryAnswer } from './memory-answer.js';
 import type { MemoryTable } from './memory-table.js';
+import { canOwn } from './memory-write.js';
 
 type Outcome = 'created' | 'replaced' | 'equal' | 'kept' | 'expired' | 'ownerless' | 'conflict';
 
@@ -21,7 +22,9 @@ export function exportRows(table: MemoryTable, parameters: URLSearchParams): Mem
     const leftMs = (table.get(owner ?? key)?.endsAt ?? 0) - performance.now();
     const expiresAt = leftMs === Infinity ? undefined : new Date(Date.now() + leftMs).toISOString();
     const ttl = leftMs === Infinity || owner !== undefined ? undefined : Math.max(1, leftMs) / 1_000;
-    return [{ key, ...shown(row), ttl, expiresAt, with: owner }];
+    const delayMs = row.delivery === undefined ? (row.heldUntil ?? 0) - performance.now() : 0;
+    const notBefore = delayMs > 0 ? new Date(Date.now() + delayMs).toISOString() : undefined;
+    return [{ key, ...shown(row), ttl, expiresAt, notBefore, with: owner }];
   });
   const omits = parameters.get('omitExpiring') === 'true';
   const keys = all.filter((row) => !omits || (row.ttl ?? row.with) === undefined);
@@ -89,11 +92,13 @@ function importRow(table: MemoryTable, row: ExportRow, existing: string | null, 
   }
   const outcome = current === undefined ? 'created' : 'replaced';
   if (isDryRun) return outcome;
-  if (owner !== undefined && table.get(owner) === undefined) return 'ownerless';
+  if (owner !== undefined && !canOwn(table.get(owner))) return 'ownerless';
   const version = table.nextVersion();
   const endsAt = owner === undefined ? performance.now() + leftMs : Infinity;
+  const delayMs = row.notBefore === undefined ? 0 : Date.parse(row.notBefore) - Date.now();
+  const heldUntil = delayMs > 0 ? performance.now() + delayMs : undefined;
   if (row.deleted === true) table.delete(key, version);
-  else table.put(key, { value, contentType, version, endsAt, owner });
+  else table.put(key, { value, contentType, version, endsAt, owner, heldUntil });
   return outcome;
 }
 

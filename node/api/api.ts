@@ -75,7 +75,7 @@ export interface Api {
 const crowdedToldMs = 60_000;
 
 export function createApi(options: ApiOptions): Api {
-  const { limits, clock, logger, metrics, latency, gate = null } = options;
+  const { limits, clock, logger, metrics, latency, gate = null, timers = systemTimers } = options;
   const faults = new RequestFaults(logger, metrics);
   const store = failStopStore(options.store, (error) => faults.fatal(error));
   const { tls = new ClientTls('none', null, null), door = new LocalDoor(false) } = options;
@@ -85,7 +85,6 @@ export function createApi(options: ApiOptions): Api {
   let crowdedToldAt = -Infinity;
   const failures = new FailureLog(logger, clock);
   const requests = new ApiMetrics(metrics);
-  const { timers = systemTimers } = options;
   const service = new KvService({
     store,
     limits,
@@ -95,6 +94,7 @@ export function createApi(options: ApiOptions): Api {
     authorizer: gate,
     metrics: requests,
   });
+  const shared = { faults, guard, gate, door };
   const http = new HttpServer({
     routes: new ServedRoutes(options.routes ?? dataRoutes, {
       service,
@@ -105,22 +105,11 @@ export function createApi(options: ApiOptions): Api {
     }),
     service,
     refused: (method, status) => requests.counted(method, status),
-    others: createViewsApp({
-      ...options,
-      service,
-      faults,
-      guard,
-      gate,
-      door,
-      keyBytesMax: limits.keyBytesMax,
-    }),
+    others: createViewsApp({ ...options, ...shared, service, keyBytesMax: limits.keyBytesMax }),
     clock,
     bounds,
-    guard,
-    gate,
     tls,
-    door,
-    faults,
+    ...shared,
     failed: (request) => {
       latency.failed(clock.wall());
       failures.tell(request);

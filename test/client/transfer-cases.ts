@@ -1,5 +1,15 @@
 /** Export, import and range deletes of expiring and dependent keys, for the real and the in-memory store. */
-import { batch, count, deleteKeys, exportKeys, importKeys, inspect, verifyExport } from '@kvorum/client';
+import {
+  append,
+  batch,
+  claim,
+  count,
+  deleteKeys,
+  exportKeys,
+  importKeys,
+  inspect,
+  verifyExport,
+} from '@kvorum/client';
 import { equal } from './case-checks.js';
 import type { ClientCase } from './case-checks.js';
 
@@ -24,6 +34,19 @@ export const transferCases: readonly ClientCase[] = [
       equal(typeof (await inspect(keys, '200-owner'))?.expiresIn, 'number');
       await keys.delete('200-owner');
       equal(await count(keys), 0);
+    },
+  },
+  {
+    name: 'keeps the delay of a job through an export, but not its claim',
+    async run(kv) {
+      await append(kv, '{q}/', 'delayed', { delay: 600 });
+      await append(kv, '{q}/', 'claimed');
+      equal((await claim(kv, '{q}/'))?.value, 'claimed');
+      const file: string[] = [];
+      for await (const chunk of exportKeys(kv)) file.push(chunk);
+      await deleteKeys(kv);
+      equal((await importKeys(kv, file)).rows, 2);
+      equal([(await claim(kv, '{q}/'))?.value, await claim(kv, '{q}/')], ['claimed', undefined]);
     },
   },
   {

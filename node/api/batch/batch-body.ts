@@ -16,7 +16,13 @@ import { ttlMsOf } from '../../service/write.js';
 import { objectIn, opIn, parseJson } from '../json-body.js';
 import type { Fields } from '../json-body.js';
 
-const fieldsByOp = { get: ['key'], put: putFields, delete: deleteFields, renew: ['key', 'ttl', 'ifMatch'] };
+/** The fields of each operation. */
+export const batchFields = {
+  get: ['key'],
+  put: putFields,
+  delete: deleteFields,
+  renew: ['key', 'ttl', 'ifMatch'],
+};
 
 /** Limits the idempotency key of a batch. Each write appends its position to it. */
 export const batchKeyLengthMax = 255 - `#${batchItemsMax}`.length;
@@ -44,7 +50,7 @@ export function parseBatch(body: Uint8Array, idempotencyKey: string, limits: Lim
 }
 
 function parseItem(row: Fields, where: string, idempotencyKey: string, limits: Limits): BatchItem {
-  switch (opIn(row, fieldsByOp, where)) {
+  switch (opIn(row, batchFields, where)) {
     case 'get':
       return getCommand(keyIn(row, where, keyBytesMost));
     case 'put':

@@ -13,9 +13,11 @@ import {
   requestId,
   requiredEtag,
   stale,
+  versionParameter,
   waited,
   writing,
 } from './parts.js';
+import { keySchema, safeInteger, tagPattern, ttlSeconds } from './schema-parts.js';
 
 function valueResponses(content: object | null): Record<string, object> {
   const times = { 'Kvorum-Stale-Ms': stale, 'Kvorum-Waited': waited, 'Kvorum-Expires-In': expiresIn };
@@ -31,10 +33,17 @@ function valueResponses(content: object | null): Record<string, object> {
 const timeToLive = query(
   'ttl',
   'The TTL in seconds. `keep` preserves the expiry of an existing key, and fails if the key is absent.',
-  { type: 'string', pattern: '^(keep|[0-9]+([.][0-9]+)?)$' },
+  // A positive number. The pattern cannot express the limit of 315,360,000 exactly.
+  {
+    type: 'string',
+    pattern: '^(keep|0[.]0*[1-9][0-9]*|([1-9][0-9]{0,7}|[12][0-9]{8}|3[01][0-9]{7})([.][0-9]+)?)$',
+  },
 );
-const owner = query('with', 'Another key of the same {tag}: this one ends with it.', { type: 'string' });
-const pastVersion = query('version', 'The value that the key had in this version.', { type: 'string' });
+const owner = query('with', 'Another key of the same {tag}: this one ends with it.', {
+  ...keySchema,
+  pattern: tagPattern,
+});
+const pastVersion = query('version', 'The value that the key had in this version.', versionParameter);
 const withTime = query('expires', 'With the header `Kvorum-Expires-In`.', {
   type: 'boolean',
   default: false,
@@ -51,7 +60,6 @@ const waitForChange = query(
   seconds,
 );
 const flag = { type: 'boolean', default: false };
-const whole = { type: 'integer', format: 'int64' };
 const raw = { schema: { type: 'string', contentMediaType: 'application/octet-stream' } };
 const rawContent = { 'application/octet-stream': raw, '*/*': raw };
 const receiptResponse = (description: string) => ({
@@ -65,13 +73,15 @@ const postOperation = (by: string) => ({
   summary:
     'Adds to a whole number, which is 0 where the key is absent; renews a value that ends, or a claim; appends a job',
   parameters: [
-    query('increment', 'What is added; may be negative.', { ...whole }),
-    query('min', 'Nothing is applied if the number would be less.', whole),
-    query('max', 'Nothing is applied if it would be more.', whole),
-    query('ttl', 'Seconds after which the number ends, if this makes it.', { type: 'number' }),
-    query('renew', 'Instead of `increment`: extends an existing TTL or claim to this many seconds.', {
-      type: 'number',
-    }),
+    query('increment', 'What is added; may be negative.', safeInteger),
+    query('min', 'Nothing is applied if the number would be less.', safeInteger),
+    query('max', 'Nothing is applied if it would be more.', safeInteger),
+    query('ttl', 'Seconds after which the number ends, if this makes it.', ttlSeconds),
+    query(
+      'renew',
+      'Instead of `increment`: extends an existing TTL or claim to this many seconds.',
+      ttlSeconds,
+    ),
     query('append', 'Instead: the body is a job of the queue that the key names, as `{jobs}/`.', flag),
     query('delay', 'With `append`: seconds before the job can be claimed.', {
       type: 'number',

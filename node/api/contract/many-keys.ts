@@ -1,4 +1,6 @@
 /** The calls for many keys in the contract. */
+import { delimiterBytesMax } from '../../../core/protocol/range-read.js';
+import { batchKeyLengthMax } from '../batch/batch-body.js';
 import {
   header,
   idempotencyKey,
@@ -10,6 +12,7 @@ import {
   requestId,
   writing,
 } from './parts.js';
+import { keySchema, prefixSchema } from './schema-parts.js';
 
 const json = (schema: string) => ({
   'application/json': { schema: { $ref: `#/components/schemas/${schema}` } },
@@ -19,9 +22,9 @@ const flag = { type: 'boolean', default: false };
 const lines = { 'application/x-ndjson': { schema: { type: 'string' } } };
 
 const range = [
-  query('prefix', 'Keys that begin so.', text),
-  query('start', 'Instead of `prefix`: the first key that counts.', text),
-  query('end', 'The first key behind the range.', text),
+  query('prefix', 'Selects the keys with this prefix.', prefixSchema),
+  query('start', 'Instead of `prefix`: the first key that counts.', prefixSchema),
+  query('end', 'The first key behind the range.', keySchema),
 ];
 /** Either the answers to all operations, or a problem with the request as a whole. */
 const results = (description: string) => ({
@@ -33,7 +36,10 @@ export const batchOperations = {
   post: {
     operationId: 'batch',
     summary: 'Up to 1,000 operations at once, each for itself',
-    parameters: [idempotencyKey, requestId],
+    parameters: [
+      { ...idempotencyKey, schema: { ...idempotencyKey.schema, maxLength: batchKeyLengthMax } },
+      requestId,
+    ],
     requestBody: { required: true, content: json('Batch') },
     responses: {
       ...problems(
@@ -56,10 +62,13 @@ export const listOperations = {
     summary: 'The keys of a range, a page at a time',
     parameters: [
       ...range,
-      query('after', 'The last key of the page before.', text),
+      query('after', 'The last key of the page before.', keySchema),
       query('limit', 'Keys on a page.', { type: 'integer', minimum: 1, maximum: 1_000, default: 1_000 }),
       query('reverse', 'From the last key to the first.', flag),
-      query('delimiter', 'One level: keys that have this further on count as one row, `prefix`.', text),
+      query('delimiter', 'One level: keys that have this further on count as one row, `prefix`.', {
+        ...keySchema,
+        maxLength: delimiterBytesMax,
+      }),
       query('values', 'With their values, up to 8 MiB.', flag),
       query('expires', 'With the seconds that keys have which end by themselves.', flag),
       query('count', 'How many there are, and nothing else.', flag),
@@ -101,7 +110,7 @@ export const historyOperations = {
         maximum: 1_000,
         default: 100,
       }),
-      query('after', 'From the answer before: goes on there.', text),
+      query('after', 'Continues after the previous page.', { ...text, pattern: '^[1-9][0-9]{0,14}$' }),
       query('values', 'With their values.', flag),
       query('expires', 'Marks the versions that had a TTL or an owner as `expiring`.', flag),
       requestId,
@@ -122,7 +131,7 @@ export const exportOperations = {
         minimum: 1,
         maximum: 1_000,
       }),
-      query('after', 'Starts after this key.', text),
+      query('after', 'Starts after this key.', keySchema),
       requestId,
     ],
     responses: {
@@ -160,11 +169,22 @@ export const watchOperations = {
     operationId: 'watch',
     summary: 'Changes as they are committed',
     parameters: [
-      query('key', 'A key to watch; up to 64 keys and prefixes.', { type: 'array', items: text }),
-      query('prefix', 'Keys that begin so; an empty one is all.', { type: 'array', items: text }),
+      query('key', 'A key to watch; up to 64 keys and prefixes.', {
+        type: 'array',
+        maxItems: 64,
+        items: keySchema,
+      }),
+      query('prefix', 'A prefix to watch. An empty prefix selects all keys.', {
+        type: 'array',
+        maxItems: 64,
+        items: prefixSchema,
+      }),
       query('values', 'With their values.', flag),
       query('initial', 'First the state, as events, then `live`. Not with `wait`.', flag),
-      query('since', 'A cursor: goes on where another watch was.', text),
+      query('since', 'The cursor from which to resume.', {
+        ...text,
+        pattern: '^[0-9]+[.][A-Za-z0-9_-]+$',
+      }),
       query('wait', 'Instead of a stream, one answer: after the first change, or so many seconds.', {
         type: 'integer',
         minimum: 0,

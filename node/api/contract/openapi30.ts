@@ -9,9 +9,16 @@ type Json = string | number | boolean | null | readonly Json[] | { readonly [nam
 function inOldWords(value: Json): Json {
   if (Array.isArray(value)) return value.map(inOldWords);
   if (value === null || typeof value !== 'object') return value;
-  const entries = Object.entries(value).map(([name, part]): [string, Json] => {
-    if (name === 'contentMediaType' && part === 'application/octet-stream') return ['format', 'binary'];
-    return [name, inOldWords(part)];
+  const entries = Object.entries(value).flatMap(([name, part]): [string, Json][] => {
+    if (name === 'contentMediaType' && part === 'application/octet-stream') return [['format', 'binary']];
+    if (name === 'exclusiveMinimum')
+      return [
+        ['minimum', part],
+        [name, true],
+      ];
+    // It holds conditional rules, which 3.0 cannot express.
+    if (name === 'allOf') return [];
+    return [[name, inOldWords(part)]];
   });
   return Object.fromEntries(entries);
 }

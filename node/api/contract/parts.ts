@@ -1,6 +1,7 @@
 /** What several calls of the contract have in common: parameters, headers, problems. */
 import { errorKinds } from '../../../core/errors.js';
 import type { ErrorCode } from '../../../core/errors.js';
+import { keySchema, versionPattern } from './schema-parts.js';
 
 const problemContent = { 'application/problem+json': { schema: { $ref: '#/components/schemas/Problem' } } };
 const etagPattern = '^"[1-9][0-9]*-[1-9][0-9]*"$';
@@ -96,7 +97,7 @@ export function query(name: string, description: string, schema: object) {
   return { name, in: 'query', required: false, description, schema };
 }
 
-const key = { name: 'key', required: true, schema: { type: 'string', minLength: 1 } };
+const key = { name: 'key', required: true, schema: keySchema };
 export const queryKey = {
   ...key,
   in: 'query',
@@ -109,15 +110,24 @@ export const pathKey = {
     'The same key in the path, where `/` and `+` may stand for themselves. ' +
     'Many programs fold `..` and `//` there before they send it.',
 };
-export const ifMatch = header('If-Match', 'Only if the key is in one of these versions, or, with *, exists.');
+const entityTag = '(W/)?"[!#-~]*"';
+const entityTags = { type: 'string', pattern: `^([*]|${entityTag}( *, *${entityTag})*)$` };
+/** A version, with or without the quotes of an entity tag. */
+export const versionParameter = { type: 'string', pattern: `^(${versionPattern}|"${versionPattern}")$` };
+export const ifMatch = header(
+  'If-Match',
+  'Only if the key is in one of these versions, or, with *, exists.',
+  entityTags,
+);
 export const ifNoneMatch = header(
   'If-None-Match',
   'Only if the key is in none of these versions, or, with *, absent.',
+  entityTags,
 );
 export const idempotencyKey = header(
   'Idempotency-Key',
   '1 to 255 printable ASCII characters: a retry returns the first response. Scoped to the key that is written.',
-  { type: 'string', minLength: 1, maxLength: 255 },
+  { type: 'string', minLength: 1, maxLength: 255, pattern: '^[ -~]+$' },
 );
 export const requestId = header(
   'X-Request-Id',
@@ -129,7 +139,7 @@ export const readParameters = [
     enum: ['linearizable', 'eventual'],
     default: 'linearizable',
   }),
-  query('atLeast', 'A version: any replica may answer that has got that far.', { type: 'string' }),
+  query('atLeast', 'A version: any replica may answer that has got that far.', versionParameter),
   ifMatch,
   ifNoneMatch,
   requestId,

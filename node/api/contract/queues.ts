@@ -1,5 +1,5 @@
 /** `/v1/claim` and `/v1/redrive` in the OpenAPI specification. */
-import { claimSecondsMax } from '../../../core/protocol/queue.js';
+import { claimSecondsMax, queueBytesMax } from '../../../core/protocol/queue.js';
 import { defaultRetryPolicy, maxAttemptsLimit } from '../../../core/protocol/retry-policy.js';
 import {
   idempotencyKey,
@@ -11,11 +11,11 @@ import {
   waited,
   writing,
 } from './parts.js';
+import { keySchema, tagPattern } from './schema-parts.js';
 
 const json = (schema: string) => ({
   'application/json': { schema: { $ref: `#/components/schemas/${schema}` } },
 });
-const tagged = { type: 'string', pattern: '^[^{]*[{][^}]+[}]' };
 const seconds = { type: 'number', minimum: 0, maximum: claimSecondsMax };
 
 export const claimOperations = {
@@ -23,7 +23,14 @@ export const claimOperations = {
     operationId: 'claimJob',
     summary: 'Claims the first available job of a queue',
     parameters: [
-      { ...query('prefix', 'The queue, such as `{jobs}/`.', tagged), required: true },
+      {
+        ...query('prefix', 'The queue, such as `{jobs}/`.', {
+          type: 'string',
+          maxLength: queueBytesMax,
+          pattern: tagPattern,
+        }),
+        required: true,
+      },
       query('ttl', 'Seconds until the claim expires, unless it is renewed.', {
         type: 'number',
         exclusiveMinimum: 0,
@@ -73,8 +80,8 @@ export const redriveOperations = {
     parameters: [
       {
         ...query('key', 'A key in the dead-letter queue, which is the prefix `QUEUE~dead/`.', {
-          type: 'string',
-          pattern: `${tagged.pattern}[\\s\\S]*~dead/[\\s\\S]*~[0-9a-z]+-[0-9a-z]+$`,
+          ...keySchema,
+          pattern: `${tagPattern.slice(0, -1)}~dead/[^\\x00]*~[0-9a-z]+-[0-9a-z]+$`,
         }),
         required: true,
       },

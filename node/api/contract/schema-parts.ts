@@ -1,10 +1,27 @@
 /** Building blocks of the JSON schemas in the OpenAPI specification. */
+import { keyBytesMost } from '../../../core/limits.js';
+import { ttlSecondsMax } from '../../service/write.js';
 
 /** Epochs and byte counts exceed 32 bits. */
 export const integer = { type: 'integer', format: 'int64' } as const;
 export const count = { ...integer, minimum: 0 } as const;
 export const text = { type: 'string' } as const;
 export const version = { type: 'string', pattern: '^[1-9][0-9]*-[1-9][0-9]*$' } as const;
+
+export const safeInteger = {
+  ...integer,
+  minimum: Number.MIN_SAFE_INTEGER,
+  maximum: Number.MAX_SAFE_INTEGER,
+} as const;
+export const ttlSeconds = { type: 'number', exclusiveMinimum: 0, maximum: ttlSecondsMax } as const;
+/** Matches a version in a request. It has no anchors. */
+export const versionPattern = '[1-9][0-9]{0,15}-[1-9][0-9]{0,15}';
+/** Matches a key that has a `{tag}`. */
+export const tagPattern = '^[^{\\x00]*[{][^}\\x00]+[}][^\\x00]*$';
+/** A prefix or a bound of a range. The limit is in bytes, so the server can reject a shorter non-ASCII text. */
+export const prefixSchema = { ...text, maxLength: keyBytesMost, pattern: '^[^\\x00]*$' } as const;
+export const keySchema = { ...prefixSchema, minLength: 1 } as const;
+
 export const valueForms = {
   value: { ...text, description: 'The value, if it is valid UTF-8.' },
   base64: { ...text, description: 'The value, if it is binary.' },

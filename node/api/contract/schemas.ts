@@ -3,8 +3,8 @@
  * Without null, `anyOf` and lists of types, which generators of clients read each in its own way.
  */
 import { errorKinds } from '../../../core/errors.js';
-import { ttlSecondsMax } from '../../service/write.js';
 import { configurationKinds } from '../../../core/protocol/configuration-kind.js';
+import { requestSchemas } from './request-schemas.js';
 import { count, integer, object, oneOf, text, valueForms, version } from './schema-parts.js';
 import { transferSchemas } from './transfer-schemas.js';
 
@@ -22,29 +22,6 @@ const transactionRow = object(
   ['value', 'base64', 'type', 'version', 'absent'],
 );
 
-/** The conditions and expiry options of a write in a batch or transaction. */
-const writeOptions = {
-  ifMatch: { ...text, description: 'Requires the key to have this version, or with `*` to exist.' },
-  ifNoneMatch: {
-    ...text,
-    description: 'Requires the key not to have this version, or with `*` to be absent.',
-  },
-  ifAbsent: { type: 'boolean', description: 'Requires the key to be absent.' },
-  // It has no `type`, because it is a number or a string. Each keyword applies to one of the two.
-  ttl: {
-    description:
-      'The TTL in seconds. A put also accepts "keep", which preserves the expiry of an existing key. ' +
-      'An increment sets the TTL only if it creates the key.',
-    minimum: 0,
-    maximum: ttlSecondsMax,
-    pattern: '^keep$',
-  },
-  with: {
-    ...text,
-    description: 'For a put: the owner, a key of the same {tag} with which this key expires.',
-  },
-};
-
 export const schemas = {
   Receipt: object(
     {
@@ -57,21 +34,7 @@ export const schemas = {
     },
     ['expiresIn'],
   ),
-  Batch: {
-    type: 'array',
-    maxItems: 1_000,
-    description: 'Each is performed for itself; those of one key in their order.',
-    items: object(
-      {
-        op: oneOf('get', 'put', 'delete', 'renew'),
-        key: text,
-        ...valueForms,
-        type: { ...text, description: 'The media type to keep with the value.' },
-        ...writeOptions,
-      },
-      ['value', 'base64', 'type', ...Object.keys(writeOptions)],
-    ),
-  },
+  ...requestSchemas,
   BatchResults: object({
     results: {
       type: 'array',
@@ -162,39 +125,6 @@ export const schemas = {
     'type',
     'attempt',
   ]),
-  Transaction: object(
-    {
-      if: {
-        type: 'array',
-        items: object({ key: text, version, absent: { type: 'boolean' }, exists: { type: 'boolean' } }, [
-          ...['version', 'absent', 'exists'],
-        ]),
-      },
-      do: {
-        type: 'array',
-        items: object(
-          {
-            op: oneOf('put', 'delete', 'increment', 'append'),
-            key: text,
-            ...valueForms,
-            type: text,
-            by: integer,
-            min: integer,
-            max: integer,
-            delay: {
-              type: 'number',
-              minimum: 0,
-              description: 'Seconds before an appended job can be claimed.',
-            },
-            ...writeOptions,
-          },
-          ['value', 'base64', 'type', 'by', 'min', 'max', 'delay', ...Object.keys(writeOptions)],
-        ),
-      },
-      read: { type: 'array', items: text },
-    },
-    ['if', 'do', 'read'],
-  ),
   Transacted: object(
     {
       version: { ...version, description: 'Of all keys that it changed.' },

@@ -21,7 +21,8 @@ import { ttlMsOf } from '../../service/write.js';
 import { checkFields, objectIn, opIn, parseJson } from '../json-body.js';
 import type { Fields } from '../json-body.js';
 
-const fieldsByOp = {
+/** The fields of each operation in `do`. */
+export const transactionFields = {
   put: putFields,
   delete: deleteFields,
   increment: ['key', 'by', 'min', 'max', 'ttl', ...conditionFields],
@@ -68,7 +69,7 @@ function parseIf(row: Fields, where: string): TransactionCommand['conditions'][n
 }
 
 function parseWrite(row: Fields, where: string, limits: Limits): TransactionWrite {
-  switch (opIn(row, fieldsByOp, where)) {
+  switch (opIn(row, transactionFields, where)) {
     case 'put':
       return parsePut(row, where, limits);
     case 'delete':
