@@ -115,8 +115,8 @@ it('`work` stops the processes of a job on SIGTERM, and does not count the attem
   expect((await claim(kv, '{jobs}/'))?.attempt).toBe(1);
 });
 
-// The test uses `script` from util-linux to create a terminal.
-(process.platform === 'linux' ? it : it.skip)(
+// Orphans of an interactive command are found on Linux only, and `script` from util-linux creates the terminal.
+if (process.platform === 'linux') it(
   'an interactive command reads /dev/tty and receives Ctrl-C',
   async () => {
     const script = '(sh loop orphaned &); read answer < /dev/tty; echo $answer > answer; sh loop foreground';

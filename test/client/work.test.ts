@@ -1,5 +1,5 @@
 /** `work` and `claim` with an in-memory store behind an unreliable network. */
-import { expect, it } from '@jest/globals';
+import { expect, it, jest } from '@jest/globals';
 import { append, claim, connect, InvalidRequestError, json, work } from '@kvorum/client';
 import type { Fetch } from '@kvorum/client';
 import { MemoryStore } from '@kvorum/client/testing';
@@ -31,22 +31,16 @@ it('names an undecodable job, and does not deliver it again at once', async () =
 
 it('stays below the listener limit of a signal, whatever the concurrency', async () => {
   const kv = connect('http://store', { fetch: new MemoryStore().fetch });
-  const listeners = new Map<unknown, number>();
-  const { addEventListener } = AbortSignal.prototype;
   const stopping = new AbortController();
-  AbortSignal.prototype.addEventListener = function (
-    this: AbortSignal,
-    ...call: Parameters<typeof addEventListener>
-  ) {
-    listeners.set(this, (listeners.get(this) ?? 0) + 1);
-    addEventListener.apply(this, call);
-  };
+  const added = jest.spyOn(AbortSignal.prototype, 'addEventListener');
   const working = work(kv, queue, () => undefined, { concurrency: 32, signal: stopping.signal });
-  Reflect.deleteProperty(AbortSignal.prototype, 'addEventListener');
+  const signals = [...added.mock.contexts];
+  added.mockRestore();
   stopping.abort();
   await working;
-  expect(listeners.size).toBeGreaterThan(32);
-  expect(Math.max(...listeners.values())).toBeLessThan(10);
+  const listeners = [...new Set(signals)].map((signal) => signals.filter((each) => each === signal).length);
+  expect(listeners.length).toBeGreaterThan(32);
+  expect(Math.max(...listeners)).toBeLessThan(10);
 });
 
 it('reports a job whose claim expired before it could be deleted', async () => {

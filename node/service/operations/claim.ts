@@ -44,7 +44,7 @@ export const claim: Operation<ClaimCommand, ClaimResult> = {
 
   run(command, caller, context, done) {
     const { queue, waitMs } = command;
-    if (waitMs === 0) return attemptClaim(command, caller, context, done);
+    if (waitMs === 0) { attemptClaim(command, caller, context, done); return; }
     let last: Outcome = { type: 'empty' };
     context.claimWaiters.add({
       ...{ queue, waitMs, caller },
