@@ -116,9 +116,8 @@ it('`work` stops the processes of a job on SIGTERM, and does not count the attem
 });
 
 // Orphans of an interactive command are found on Linux only, and `script` from util-linux creates the terminal.
-if (process.platform === 'linux') it(
-  'an interactive command reads /dev/tty and receives Ctrl-C',
-  async () => {
+if (process.platform === 'linux')
+  it('an interactive command reads /dev/tty and receives Ctrl-C', async () => {
     const script = '(sh loop orphaned &); read answer < /dev/tty; echo $answer > answer; sh loop foreground';
     const line = `exec '${process.execPath}' '${program}' lock terminal -- sh -c '${script}'`;
     const terminal = start('script', ['-qec', line, '/dev/null'], 'pipe');
@@ -133,5 +132,4 @@ if (process.platform === 'linux') it(
       false,
       undefined,
     ]);
-  },
-);
+  });

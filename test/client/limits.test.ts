@@ -43,6 +43,8 @@ function storeBeside(instead: (url: string) => ReturnType<Fetch> | undefined) {
 
 const never = () => new Promise<never>(() => undefined);
 
+const exportFile = '{"key":"key","value":"value"}\n{"end":true,"rows":1}\n';
+
 /** What is no method of a collection. */
 const functions: Record<string, (kv: Collection<string>) => Promise<unknown>> = {
   append: (kv) => client.append(kv, '{queue}/', 'job'),
@@ -54,7 +56,9 @@ const functions: Record<string, (kv: Collection<string>) => Promise<unknown>> = 
   explain: (kv) => client.explain(kv, 'key'),
   inspect: (kv) => client.inspect(kv, 'key'),
   whoami: (kv) => client.whoami(kv),
+  exportKeys: (kv) => client.exportKeys(kv).next(),
   history: (kv) => client.history(kv, 'key').next(),
+  importKeys: (kv) => client.importKeys(kv, exportFile, { timeoutMs }),
   increment: (kv) => client.increment(kv, 'key'),
   list: (kv) => client.list(kv).next(),
   listKeys: (kv) => client.listKeys(kv).next(),
@@ -64,6 +68,7 @@ const functions: Record<string, (kv: Collection<string>) => Promise<unknown>> = 
   renew: (kv) => client.renew(kv, 'key', 1),
   transaction: (kv) => client.transaction(kv, (t) => t.put('key', 'value')),
   undo: (kv) => client.undo(kv, 'key'),
+  verifyExport: (kv) => client.verifyExport(exportFile, { against: kv, timeoutMs }),
   watch: (kv) => client.watch(kv, { timeoutMs }).next(),
   watchKeys: (kv) => client.watchKeys(kv, { timeoutMs }).next(),
   withLock: (kv) => client.withLock(kv, 'key', () => 'held'),

@@ -44,7 +44,10 @@ export const claim: Operation<ClaimCommand, ClaimResult> = {
 
   run(command, caller, context, done) {
     const { queue, waitMs } = command;
-    if (waitMs === 0) { attemptClaim(command, caller, context, done); return; }
+    if (waitMs === 0) {
+      attemptClaim(command, caller, context, done);
+      return;
+    }
     let last: Outcome = { type: 'empty' };
     context.claimWaiters.add({
       ...{ queue, waitMs, caller },
