@@ -1,4 +1,4 @@
-/** The controller's settings. */
+/** Defines and validates the controller's settings. */
 import { limitSettings, limitsOf } from '../platform/configuration/limit-settings.js';
 import { backupSettings } from '../platform/configuration/backup-settings.js';
 import { acceptLossSetting } from '../platform/configuration/accept-loss-setting.js';
@@ -16,12 +16,15 @@ import { parseTarget } from '../core/backup/target-spec.js';
 import type { Limits } from '../core/limits.js';
 import type { Values } from '../platform/configuration/setting.js';
 
-/** Where workers run, and who says which there are. */
+/** Deployment modes. The mode determines where workers run and how the controller discovers them. */
 export const modes = ['local', 'kubernetes'] as const;
 
 const identifier = { pattern: /^[!-~]{1,128}$/, expected: 'at most 128 ASCII characters without spaces' };
 
-/** Told before anything else, since the other settings depend on it: by the environment alone. */
+/**
+ * Returns the deployment mode. It is read first, and only from the environment, because the other settings
+ * depend on it.
+ */
 export function modeOf(environment: Readonly<Record<string, string | undefined>>): string {
   return environment.KVORUM_MODE ?? 'local';
 }
@@ -32,7 +35,7 @@ const mode = choice({
   choices: modes,
 });
 
-/** What the controller is told in either mode. */
+/** Settings common to both modes. */
 export const processSettings = {
   mode,
   ...doorSettings,
@@ -47,6 +50,7 @@ export const processSettings = {
   ...limitSettings,
 };
 
+/** Settings of the controller in local mode. */
 export const controllerSettings = {
   clusterId: text({
     description: 'the cluster that it looks after (required)',
@@ -94,7 +98,7 @@ const program = {
   description: 'The controller of a Kvorum cluster: chooses primaries and replicas, replaces what is lost.',
 };
 
-/** What is wrong with these values, in sentences. */
+/** Validates the settings and returns one message per problem. */
 export function controllerProblems(values: ControllerValues): string[] {
   const problems = [...limitsOf(values).problems, ...keyProblems(values)];
   if (values.clusterId === null) problems.push('--cluster-id must be given');
@@ -115,7 +119,7 @@ export function controllerProblems(values: ControllerValues): string[] {
   return problems;
 }
 
-/** Ends the process if the settings cannot be used. */
+/** Reads the controller's configuration. Exits the process if it is invalid. */
 export function readControllerConfiguration(): ControllerConfiguration {
   const { values, warnings } = readSettings(program, controllerSettings, controllerProblems);
   const { clusterId, dataDir } = values;

@@ -1,6 +1,6 @@
 /**
- * The controller as a program part: turns the calls of its ports into events for the machine that decides,
- * and the machine's effects into calls. No decision is made here.
+ * I/O adapter around the controller state machine. Converts incoming calls into events for
+ * `ControllerMachine`, and executes the resulting effects through the ports. It makes no decisions itself.
  */
 import { statusOf } from '../core/control/status/cluster-status.js';
 import type { ClusterStatus } from '../core/control/status/cluster-status.js';
@@ -20,49 +20,53 @@ import { OperatorMeasurements } from './metrics/operator-measurements.js';
 import type { RingRecord, WorkerId } from '../core/ring/ring-record.js';
 import type { Clock, ControllerInbox, WorkerExpectation, Links, RingStore } from './ports.js';
 
-/** One line of what happened, with fields; the constant message first. */
+/** A structured log event: a constant message and its variable fields. */
 export interface ControllerNote {
   message: string;
   fields: Record<string, string | number | boolean>;
 }
 
-/** An idle controller ticks so many times as rarely. No more: only ticks notice silence. */
+/**
+ * Factor by which an idle controller's tick interval grows. Kept small: only ticks detect missed heartbeats.
+ */
 export const idleTicks = 4;
 
 export interface ControllerOptions {
-  /** Differs between two controllers of one cluster. */
+  /** Unique among the controllers of a cluster. */
   id: string;
   clusterId: string;
   limits: Limits;
-  /** Of a first ring; the document decides afterwards. */
+  /** Partition count of the initial ring. Ignored once a ring exists. */
   partitionCount: number;
   /**
-   * The document follows, and then the partitions, one voter at a time. Null where nobody has chosen: as many
-   * as there are workers, up to three.
+   * Desired replication factor. A change is applied to the ring, and then to the partitions, one voter at a
+   * time. Null selects the default: the number of workers, up to three.
    */
   replicationFactor: number | null;
-  /** Of the ring store, see `core/protocol/run-id.ts`. */
+  /** Deployment ID of the ring store. See `core/protocol/run-id.ts`. */
   home: string;
-  /** The code by which a person accepts a loss that the status tells of; '' if none was given. */
+  /** Returns the code with which an administrator confirmed the data loss reported in the status, or ''. */
   acceptedLoss?: () => string;
-  /** A `WantedRestore` as JSON, from which a new store is made; '' if it begins empty. */
+  /** A `WantedRestore` as JSON, from which a new cluster is restored; '' to start empty. */
   restore?: string;
-  /** Of this program, for those who read its backups. */
+  /** Kvorum version to record in backups. */
   release?: string;
   clock: Clock;
   ringStore: RingStore;
   links: Links;
-  /** Counted into; go on from one controller to the next. Of its own if none are given. */
+  /** Stats to update, shared between successive controllers. Defaults to a new instance. */
   measurements?: OperatorMeasurements;
   observe: (note: ControllerNote) => void;
   /**
-   * The controller will do nothing more until what it says is put right; its status says so too. Told once.
+   * Called once when the controller halts. It stays halted, and reports that in its status, until the problem
+   * in `reason` is fixed.
    */
   stop: (reason: string) => void;
-  /** Something came while it was idle that time will move on: the next tick should come soon. */
+  /** Called when an event ends the idle state, so that the caller can schedule the next tick early. */
   wake?: () => void;
 }
 
+/** Runs the controller state machine, together with backups, the log archive and key restores. */
 export class Controller implements ControllerInbox {
   private readonly machine: ControllerMachine;
   private readonly measured: OperatorMeasurements;
@@ -72,7 +76,7 @@ export class Controller implements ControllerInbox {
   private running = false;
   private expected: WorkerExpectation[] = [];
   private access: AccessCopy | null = null;
-  /** Calls that came while one was being carried out. */
+  /** Events that arrived while another event was being processed. */
   private readonly waiting: ControlEvent[] = [];
   private stepping = false;
 
@@ -105,7 +109,7 @@ export class Controller implements ControllerInbox {
     });
   }
 
-  /** Reads the ring document and begins to act. Workers may be told before. */
+  /** Loads the ring and starts the controller. `workersExpected` may be called before this. */
   start(): void {
     this.running = true;
     this.step({ type: 'expected', workers: this.expected });
@@ -114,7 +118,8 @@ export class Controller implements ControllerInbox {
   }
 
   /**
-   * To be called every `limits.tickMs`. While it is idle, {@link idleTicks} times as rarely will do.
+   * Advances timers. Call it every `limits.tickMs`; while it returns `idle`, the interval may be {@link
+   * idleTicks} times as long.
    */
   tick(): 'busy' | 'idle' {
     this.step({ type: 'tick' });
@@ -125,8 +130,8 @@ export class Controller implements ControllerInbox {
   }
 
   /**
-   * One position in the log of each partition, all of one instant; or why there is none. Takes a moment, up
-   * to half a minute where partitions are moving.
+   * Takes a consistent cut (one log position per partition) and passes it, or the reason for failure, to
+   * `done`. This is usually fast, but can take up to 30 seconds while partitions are moving.
    */
   takeMark(done: (outcome: Mark | { refused: string }) => void): void {
     if (this.running) this.step({ type: 'markWanted', done });
@@ -134,8 +139,8 @@ export class Controller implements ControllerInbox {
   }
 
   /**
-   * Before it stops: begins nothing that can wait. Answers whether nothing is under way any more, and no
-   * partition between two configurations.
+   * Prepares for shutdown by no longer starting non-urgent work. Returns true once no reconfiguration is in
+   * progress or pending in the ring.
    */
   finish(): boolean {
     this.machine.finish();
@@ -143,7 +148,7 @@ export class Controller implements ControllerInbox {
     return batches.length === 0 && record?.partitions.some(({ epoch, attempt }) => attempt > epoch) !== true;
   }
 
-  /** Does nothing more; what is under way is finished by the next controller, all but a backup. */
+  /** Stops the controller. The next controller completes any work in progress, except for a backup. */
   stop(): void {
     this.backups.stop();
     this.log.stop();
@@ -159,7 +164,7 @@ export class Controller implements ControllerInbox {
     return this.machine.controllerView(this.options.clock.now());
   }
 
-  /** The newest ring record known to this controller. */
+  /** Returns the latest ring known to this controller, or null if there is none. */
   ring(): RingRecord | null {
     return this.machine.ring();
   }
@@ -169,7 +174,7 @@ export class Controller implements ControllerInbox {
     this.step({ type: 'expected', workers });
   }
 
-  /** Who may do what, for all workers. May be told before it is started. */
+  /** Sets the access policy to distribute to all workers. May be called before `start`. */
   accessChanged(document: AccessCopy): void {
     this.access = document;
     this.step({ type: 'access', document });
@@ -226,7 +231,7 @@ export class Controller implements ControllerInbox {
     } finally {
       this.stepping = false;
     }
-    // What was carried out may have stopped it, and a stopped one is not to be ticked again.
+    // An effect may have stopped the controller, in which case it must not be ticked again.
     if (this.isRunning() && wasIdle && !isIdle()) this.options.wake?.();
   }
 

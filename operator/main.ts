@@ -1,5 +1,6 @@
 /**
- * The controller as a process: settings, adapters, and an orderly end. The one place that names adapters.
+ * Entry point of the controller (local mode) and the operator (Kubernetes mode). Reads the settings, wires up
+ * the adapters and handles graceful shutdown. It is the only module that selects concrete adapters.
  */
 import { hostname } from 'node:os';
 import path from 'node:path';
@@ -137,7 +138,7 @@ async function runLocally(
     wake: () => ticks.wake(),
     stop: (reason) => {
       page.tell('Warning', 'Stopped', reason);
-      // It stays up to say so: its status tells what a person has to put right.
+      // The process keeps running, so that its status can report the problem to an administrator.
       logger.error('the controller does nothing more', { reason });
     },
   });
@@ -185,7 +186,7 @@ function sourceOf(controller: Controller, links: TcpLinks): StatusSource {
   };
 }
 
-/** It goes on from what the controller before it has told. */
+/** Creates the status page, with the events persisted by the previous controller. */
 function localPage(dataDir: string, options: LivePageOptions): LivePage {
   const told = new EventFile(path.join(dataDir, `${ringFile}.events`));
   const page = new LivePage({ ...options, keep: (events) => told.write(events) });
@@ -241,7 +242,7 @@ function stopInOrder(logger: Logger, { ticks, controller, links, server, timers 
 const operatorSettings = { ...processSettings, ...kubernetesSettings };
 type OperatorValues = Values<typeof operatorSettings>;
 
-/** While another operator is the active one, this one knows nothing of the workers. */
+/** The status that a standby operator reports. It has no information about the workers. */
 const nothingKnown: ClusterStatus = {
   ringVersion: 0,
   epochCounter: 0,
@@ -268,7 +269,7 @@ function prepareOnKubernetes(): Start {
 }
 
 async function runOnKubernetes(values: OperatorValues, logger: Logger): Promise<void> {
-  // Loaded here alone: the client library is large, and a controller in local mode has no use for it.
+  // Imported lazily: the Kubernetes client library is large, and local mode does not need it.
   const { readKubeConfiguration } = await import('./kubernetes/api/kube-configuration.js');
   const { ClientTransport } = await import('./kubernetes/api/client-transport.js');
   const { config, namespace } = readKubeConfiguration();
@@ -343,7 +344,7 @@ function operatorSource(operator: KubernetesOperator): StatusSource {
   };
 }
 
-/** The operator makes a controller, with streams of its own, each time that it becomes the active one. */
+/** Returns a factory of worker connections. Each controller that the operator starts gets its own. */
 function linksFactory(logger: Logger, metrics: StreamMetrics): ControllerHostOptions['createLinks'] {
   const clock = new SystemClock();
   return (id, cluster, limits, inbox, keys) =>

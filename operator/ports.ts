@@ -1,7 +1,7 @@
 /**
- * The world as the controller needs it: the ring store, the workers' streams, and who the workers are. The
- * local mode and Kubernetes are two sets of adapters; the control loop is the same above both, and in the
- * simulator.
+ * The interfaces through which the controller reaches its environment: the ring store, the connections to
+ * workers, and worker discovery. Local mode, Kubernetes and the simulator each provide adapters, and all run
+ * the same control loop.
  */
 import type {
   LoadOutcome,
@@ -17,27 +17,27 @@ import type { Clock } from '../platform/time/clock.js';
 
 export type { Address, Clock, LoadOutcome, SwapOutcome, WorkerExpectation };
 
-/** One-shot timers and the time that they run by. */
+/** One-shot timers, and the clock on which they are based. */
 export interface Timers extends Clock {
-  /** Answers the function that cancels it. */
+  /** Calls `run` after `delayMs`. Returns a function that cancels the timer. */
   after(delayMs: number, run: () => void): () => void;
 }
 
 /**
- * Calls back once the process at an address, which was there, has ended for certain; nothing is said of one
- * that is silent. Answers the function that ends the watch.
+ * Calls `ended` once a previously reachable process at `address` has definitely exited. An unresponsive
+ * process is not reported. Returns a function that stops watching.
  */
 export type WatchProcess = (address: Address, ended: () => void) => () => void;
 
-/** Names one state of the document, as Kubernetes' resourceVersion does. */
+/** Opaque identifier of one version of the persisted ring, like a Kubernetes resourceVersion. */
 export type Revision = string;
 
-/** The one linearizable document. Reads are linearizable too (never from a cache). */
+/** Linearizable storage for the ring. Reads are linearizable too, and are never served from a cache. */
 export interface RingStore {
   load(done: (result: LoadOutcome) => void): void;
   /**
-   * Replaces the document if it is still at `expected`; creates it if `expected` is null and there is none.
-   * `notes` are stored in the same document as the record.
+   * Compare-and-swap: replaces the ring if its revision is still `expected`, or creates it if `expected` is
+   * null and none exists. `notes` are stored atomically with it.
    */
   swap(
     expected: Revision | null,
@@ -47,26 +47,26 @@ export interface RingStore {
   ): void;
 }
 
-/** Streams to the workers' peer ports, with the role of a controller. */
+/** The controller's connections to the workers' peer ports. */
 export interface Links {
-  /** Whom to keep a stream to, and where. */
+  /** Sets the workers to stay connected to, with their addresses. */
   connect(workers: ReadonlyMap<WorkerId, Pick<Member, 'host' | 'peerPort'>>): void;
-  /** Dropped if not connected. */
+  /** Sends a request to a worker. It is dropped if the worker is not connected. */
   send(worker: WorkerId, request: ControlRequest): void;
-  /** Through another worker, which passes it on. */
+  /** Sends a request to `worker`, relayed by the worker `via`. */
   sendThrough(via: WorkerId, worker: WorkerId, request: ControlRequest): void;
   /**
-   * Opens a new connection to the worker's peer port, and answers what came of it. `refused`: nobody listens
-   * there, which on a host that answers means a dead process; `silent`: nothing came back in time.
+   * Opens a new connection to the worker's peer port and reports the outcome. `refused` means that the host
+   * is up but nothing listens, so the process is dead. `silent` means that the attempt timed out.
    */
   probe(worker: WorkerId, timeoutMs: number, done: (outcome: ProbeOutcome) => void): void;
 }
 
-/** What adapters tell the controller. */
+/** The callbacks through which adapters deliver events to the controller. */
 export interface ControllerInbox {
   workersExpected(workers: WorkerExpectation[]): void;
   workerConnected(worker: WorkerId, identity: { storeId: string; bootCount: number }): void;
   workerDisconnected(worker: WorkerId): void;
-  /** `via`: came through another worker. */
+  /** Delivers a worker's report. `via` is the worker that relayed it, or null if it arrived directly. */
   workerReport(worker: WorkerId, report: WorkerReport, via: WorkerId | null): void;
 }

@@ -1,6 +1,6 @@
 /**
- * The controller's HTTP interface: what it sees, what it holds, whether it is well, and a page that shows all
- * of it to a person. Nothing here changes anything in the store; on one machine a backup can be asked for.
+ * The controller's HTTP server: cluster status, ring, probes, metrics and the status page. No endpoint
+ * modifies the cluster's data. In local mode, it also accepts requests to start a backup.
  */
 import { createServer } from 'node:http';
 import express from 'express';
@@ -35,36 +35,36 @@ import type { Viewers } from './page/viewers.js';
 export interface StatusSource {
   status: () => ClusterStatus;
   ring: () => RingRecord | null;
-  /** Null while another controller is the active one, or there is no ring. */
+  /** Returns each worker's restart safety, or null if another controller is active or there is no ring. */
   safety: () => RestartSafety[] | null;
-  /** Of a worker that this machine reaches; null if there is none. */
+  /** Returns the data browser URL of a worker that is reachable from this host, or null if there is none. */
   dataBrowser: () => string | null;
-  /** The worker's process, where it is known. */
+  /** Returns the worker's process ID, or null if it is unknown. */
   pidOf: (worker: WorkerId) => number | null;
-  /** What is missing to be of use; null if nothing is. */
+  /** Returns why the controller is not ready, or null if it is. */
   notReady: () => string | null;
   backup?: () => BackupSnapshot;
 }
 
 export interface StatusServerOptions {
-  /** Of this controller, for the status. */
+  /** ID of this controller, reported in the status. */
   id: string;
   source: StatusSource;
   metrics: Metrics;
   logger: Logger;
-  /** Of the live page. */
+  /** The viewers of the status page. */
   viewers: Viewers;
   doors?: Doors;
-  /** Without them, as on Kubernetes, nobody orders a backup here. */
+  /** Enables the backup endpoints. Omitted on Kubernetes. */
   backups?: BackupRoutesOptions;
 }
 
-/** Workers in pods have addresses that browsers cannot reach. */
+/** Error message for `/ui/` if no worker is reachable. Browsers cannot reach the addresses of pods. */
 const noDataBrowser =
   'The workers serve the data browser, and none can be reached from here. ' +
   'Of a store on Kubernetes `kubectl kvorum ui` shows it beside this page.';
 const paths = ['/', '/v1/status', '/v1/safety', '/v1/ring', '/livez', '/readyz', '/startupz', '/metrics'];
-/** Slow requests are none of its business: these have no bodies. */
+/** A short timeout is sufficient, because requests have little or no body. */
 const requestTimeoutMs = 5_000;
 
 export function createStatusServer(options: StatusServerOptions): Server {
@@ -102,7 +102,7 @@ function createApp(options: StatusServerOptions): Express {
   get(app, '/ui/', (request, response) => {
     const address = source.dataBrowser();
     if (address !== null) response.redirect(307, address);
-    // Somebody has followed the link: they read it.
+    // The user followed a link in a browser, so respond with plain text.
     else if (request.get('Sec-Fetch-Mode') === 'navigate')
       response.status(503).type('text').send(noDataBrowser);
     else throw new KvorumError('unavailable', noDataBrowser);

@@ -1,4 +1,4 @@
-/** The real time, and timers by it. */
+/** Implements `Timers` with the system clocks and `setTimeout`. */
 import type { Timers } from './ports.js';
 
 export class SystemTimers implements Timers {

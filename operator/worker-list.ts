@@ -1,4 +1,4 @@
-/** A list of workers as text, for the command line, the environment and the file. */
+/** Parses and formats the entries of the `--workers` setting. */
 import { hostAndPort } from '../core/address.js';
 import { SettingError } from '../platform/configuration/setting.js';
 import type { WorkerExpectation } from './ports.js';
@@ -8,7 +8,11 @@ const form = 'ID@HOST:PEERPORT:CLIENTPORT[/ZONE]';
 const item =
   /^([\w.-]{1,128})@(?:\[([\da-fA-F:.]+)\]|([\w.-]{1,255})):(\d{1,5}):(\d{1,5})(?:\/([\w.-]{1,128}))?$/;
 
-/** `worker-1@127.0.0.1:7501:7401/zone-a`, `worker-1@[::1]:7501:7401`. Throws SettingError. */
+/**
+ * Parses an entry such as `worker-1@127.0.0.1:7501:7401/zone-a` or `worker-1@[::1]:7501:7401`.
+ *
+ * @throws SettingError if the entry is malformed or a port is out of range.
+ */
 export function parseWorker(text: string): WorkerExpectation {
   const parts = item.exec(text);
   if (parts === null) throw new SettingError(`must hold items such as ${form}, not '${text}'`);

@@ -1,7 +1,8 @@
 /**
- * The archived log of one controller: kept up for as long as somebody wants it, anew in each life of the
- * store. What is done when is decided in `core/backup/log-archive.ts`; this brings it ticks, reports and
- * marks. And it has a backup made where there is none that the log leads on from.
+ * Runs the log archive in the controller while one is configured, and restarts it for each cluster
+ * incarnation and timeline. The state machine in `core/backup/log-archive.ts` makes the decisions; this
+ * module feeds it ticks, worker reports and consistent cuts. `BaseBackups` starts a full backup when the
+ * archive has no base.
  */
 import { LogArchive } from '../../core/backup/log-archive.js';
 import type { LogOrder, LogReport } from '../../core/backup/log-message.js';
@@ -18,16 +19,17 @@ import { AskedMark } from './backups.js';
 import type { Backups } from './backups.js';
 import { BaseBackups } from './base-backups.js';
 
+/** The desired configuration of the log archive. */
 export interface LogWish {
   target: TargetSpec;
-  /** Between two marks. */
+  /** Interval between restore points, in milliseconds. */
   everyMs: number;
-  /** Any instant of this time is to be restored; 0: no log is archived. */
+  /** Length of the point-in-time recovery window, in milliseconds. 0 disables the log archive. */
   keepMs: number;
 }
 
 export interface ArchivedLogOptions {
-  /** Of the controller: differs from that of any other. */
+  /** Unique ID of this controller. */
   id: string;
   clusterId: string;
   home: string;
@@ -42,7 +44,7 @@ export interface ArchivedLogOptions {
 }
 
 interface Running {
-  /** Where it goes, and which life and branch of the store it is of. */
+  /** Identifies the target, cluster incarnation, timeline and interval. A change restarts the archive. */
   place: string;
   archive: LogArchive;
   bases: BaseBackups;
@@ -55,6 +57,7 @@ interface Running {
 
 const tickMs = 250;
 
+/** Starts, drives and stops the log archive according to the desired configuration. */
 export class ArchivedLog {
   private wish: LogWish | null = null;
   private running: Running | null = null;
@@ -64,18 +67,18 @@ export class ArchivedLog {
 
   constructor(private readonly options: ArchivedLogOptions) {}
 
-  /** May be told again and again. Null: there is no target. */
+  /** Sets the desired configuration, or null if there is no backup target. Idempotent. */
   want(wish: LogWish | null): void {
     this.wish = wish !== null && wish.keepMs > 0 ? wish : null;
     this.options.backups.configure(wish);
   }
 
-  /** Nothing is to be done between two ticks. */
+  /** Whether the log archive is neither configured nor running. */
   get isIdle(): boolean {
     return this.wish === null && this.running === null;
   }
 
-  /** To be called with each tick of the controller. */
+  /** Advances the log archive. Call it on every controller tick. */
   tick(): void {
     const { clock, view, measured } = this.options;
     const now = clock.now();
@@ -138,8 +141,8 @@ export class ArchivedLog {
   }
 
   /**
-   * Requests a mark when a worker starts to shut down. While all workers shut down, marks are written
-   * continuously, because their last writes cannot be archived later.
+   * Requests a restore point when a worker starts to shut down. While all workers shut down, restore points
+   * are written continuously, because their last writes cannot be archived later.
    */
   private markBeforeExit(running: Running, { workers }: ControllerView): void {
     const connected = workers.all().filter((facts) => facts.connected);
@@ -187,7 +190,9 @@ export class ArchivedLog {
     this.stop();
   }
 
-  /** The controller ends: the workers keep what they have for the next one. */
+  /**
+   * Stops archiving when the controller stops. Workers keep their archiving state for the next controller.
+   */
   stop(): void {
     this.running?.bases.stop();
     this.running = null;

@@ -1,6 +1,6 @@
 /**
  * Authorizes requests to start a backup. A backup copies every key, so the caller needs permission to read
- * all of them. The controller has no access policy of its own: it asks a worker who the caller is.
+ * all of them. The controller has no access policy of its own, so it has a worker authenticate the caller.
  */
 import { Rights } from '../../core/access/rights.js';
 import { KvorumError } from '../../core/errors.js';

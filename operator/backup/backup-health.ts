@@ -1,4 +1,6 @@
-/** How well a store is backed up, in a word and in a sentence, from what was measured. */
+/**
+ * Derives the backup health of a cluster, as a state and a message, from the backup and log archive stats.
+ */
 import type { BackupSnapshot } from '../../core/snapshot/cluster-snapshot.js';
 import type { BackupMeasurements } from '../metrics/backup-measurements.js';
 import type { OperatorMeasurements } from '../metrics/operator-measurements.js';
@@ -6,6 +8,7 @@ import type { OperatorMeasurements } from '../metrics/operator-measurements.js';
 type Told = Pick<BackupSnapshot, 'state' | 'text'>;
 type Measured = Pick<OperatorMeasurements, 'backups' | 'log'>;
 
+/** Returns the backup health at the wall-clock time `wallMs`. */
 export function backupHealth({ backups, log }: Measured, wallMs: number): BackupSnapshot {
   const { lastGoodMs, lastGoodBytes } = backups;
   const { restorable } = log;

@@ -1,7 +1,7 @@
 /**
- * Backups of a store on one machine, asked for over the controller's HTTP interface. The caller must be
- * authorized (`backup-authorizer.ts`) and, to name a directory, prove that it can write there
- * (`platform/access/folder-proof.ts`).
+ * The controller's HTTP endpoints for starting and listing backups of a local cluster. The caller must be
+ * authorized (`backup-authorizer.ts`). To specify a directory, it must also prove that it has write access to
+ * that directory (`platform/access/folder-proof.ts`).
  */
 import path from 'node:path';
 import express from 'express';
@@ -22,18 +22,19 @@ export interface BackupRoutesOptions {
   clusterId: string;
   authorize: BackupAuthorizer;
   backups: Pick<Backups, 'begin' | 'current' | 'recent' | 'progress'>;
-  /** Null where nobody has named a target at the start. */
+  /** The backup scheduler; null if no target was configured at startup. */
   scheduled: Pick<ScheduledBackups, 'stored'> | null;
   log: Pick<LogMeasurements, 'restorable'>;
-  /** Where they go if nobody says; null if that was not said either. */
+  /** Default target for requests that specify none; null if no target is configured. */
   target: TargetSpec | null;
-  /** Public keys that those into other folders are encrypted to, as well. */
+  /** Public keys to encrypt to when a request specifies its own directory. */
   recipients: readonly string[];
 }
 
 const bodyBytesMax = 16 * 1024;
 const withinMs = 6 * 3_600_000;
 
+/** Registers `POST /v1/backups`, `GET /v1/backups` and `GET /v1/backups/:id`. */
 export function addBackupRoutes(app: Express, options: BackupRoutesOptions, logger: Logger): void {
   const { backups, scheduled } = options;
   app.post('/v1/backups', express.json({ limit: bodyBytesMax }), async (request, response) => {
@@ -65,7 +66,12 @@ export function addBackupRoutes(app: Express, options: BackupRoutesOptions, logg
   });
 }
 
-/** @throws KvorumError */
+/**
+ * Returns the directory specified in the request body, or the default target.
+ *
+ * @throws KvorumError `malformed-body` if there is no valid target; `forbidden` without proof of write
+ *   access.
+ */
 function wantedTarget(
   body: unknown,
   { target: usual, recipients }: Pick<BackupRoutesOptions, 'target' | 'recipients'>,

@@ -1,7 +1,7 @@
-/** When backups are due: cron times, as croner reads them, in a time zone. */
+/** Evaluates backup schedules: cron expressions in croner's syntax, with an optional time zone. */
 import { Cron } from 'croner';
 
-/** Why a text names no times, as the end of a sentence; '' if it does. */
+/** Validates a cron expression. Returns the problem as a message fragment, or '' if it is valid. */
 export function timesProblem(pattern: string, timeZone: string | null = null): string {
   try {
     return nextTime(pattern, timeZone, 0) === null ? 'never comes' : '';
@@ -10,13 +10,15 @@ export function timesProblem(pattern: string, timeZone: string | null = null): s
   }
 }
 
-/** Null if there is none any more. `timeZone`: UTC if it is null. */
+/**
+ * Returns the first scheduled time after `afterMs`, or null if there is none. A null `timeZone` means UTC.
+ */
 export function nextTime(pattern: string, timeZone: string | null, afterMs: number): number | null {
   const times = new Cron(pattern, { timezone: timeZone ?? 'UTC', paused: true });
   return times.nextRun(new Date(afterMs))?.getTime() ?? null;
 }
 
-/** Between the two that come next. */
+/** Returns the interval between the next two scheduled times, or Infinity if fewer than two remain. */
 export function intervalMs(pattern: string, timeZone: string | null, afterMs: number): number {
   const next = nextTime(pattern, timeZone, afterMs);
   const second = next === null ? null : nextTime(pattern, timeZone, next);

@@ -1,6 +1,7 @@
 /**
- * The backups of one controller: at most one at a time, and besides that looks at those that there are. What
- * a backup does is decided in `core/backup/backup-run.ts`; this brings it ticks, reports and marks.
+ * Runs full backups in the controller, one at a time, and lists the backups in a target. The state machine in
+ * `core/backup/backup-run.ts` makes the decisions; this module feeds it ticks, worker reports and consistent
+ * cuts.
  */
 import path from 'node:path';
 import type { BackupOrder, BackupReport, BackupReportOf } from '../../core/backup/backup-message.js';
@@ -31,14 +32,16 @@ export interface BackupsOptions {
   note: (message: string, fields: Record<string, string | number>) => void;
 }
 
+/** A request to start a backup. */
 export interface BackupWish {
   target: TargetSpec;
-  /** After so long it has failed. */
+  /** Timeout after which the backup fails, in milliseconds. */
   withinMs: number;
-  /** Kept until then, whatever else is said; 0 if nobody asked for it. */
+  /** Wall-clock time until which the backup is retained regardless of the retention policy; 0 for none. */
   keepUntilMs: number;
 }
 
+/** A worker's listing of the backups in a target. A non-empty `reason` means that the listing failed. */
 export type Survey = BackupReportOf<'surveyed'>;
 
 interface Surveying {
@@ -52,18 +55,19 @@ interface Surveying {
 
 const tickMs = 250;
 const surveyMs = 600_000;
-/** Without a log archive, whose marks check the target, it is surveyed at this interval. */
+/** Interval at which the target is listed when there is no log archive, whose restore points check it. */
 const checkEveryMs = 600_000;
-/** Of those that are over: for people to look at. */
+/** Maximum number of finished backups kept for status reporting. */
 const recentMax = 20;
 
+/** Starts backups, tracks their progress, and has workers list and prune backup targets. */
 export class Backups {
   private run: BackupRun | null = null;
-  /** Of that one. */
+  /** The serialized target of the backup in progress. */
   private target = '';
   private surveying: Surveying[] = [];
   private tickedAt = -Infinity;
-  /** The newest first. */
+  /** Recently finished backups, latest first. */
   readonly recent: BackupProgress[] = [];
   /** The configured target and the length of its recovery window; null if there is no target. */
   private configured: { target: TargetSpec; keepMs: number } | null = null;
@@ -87,23 +91,23 @@ export class Backups {
     return this.run === null && this.surveying.length === 0;
   }
 
-  /** Of the one that is being made. */
+  /** Progress of the running backup, or null if none is running. */
   get current(): BackupProgress | null {
     return this.run?.progress() ?? null;
   }
 
-  /** Null if nothing is known of it. */
+  /** Returns the progress of a running or recently finished backup, or null if the ID is unknown. */
   progress(id: string): BackupProgress | null {
     const { current } = this;
     return current?.id === id ? current : (this.recent.find((progress) => progress.id === id) ?? null);
   }
 
-  /** Answers its id, or why none is begun. */
+  /** Starts a backup. Returns its ID, or the reason why the request was rejected. */
   begin({ target, withinMs, keepUntilMs }: BackupWish): { id: string } | { refused: string } {
     const { clusterId, release, clock, view } = this.options;
     const { record, life, halted } = view();
     const { current } = this;
-    // Its instant is still to come: it has all that there is now.
+    // Reuse the running backup if it has no consistent cut yet: it will include all writes up to now.
     const isSame = current?.phase === 'Running' && current.markMs === null && keepUntilMs === 0;
     if (current !== null && isSame && this.target === asciiJson(target)) return { id: current.id };
     if (this.run !== null) return { refused: 'Another backup is being made.' };
@@ -160,7 +164,7 @@ export class Backups {
     else send(worker, { type: 'prune', ...order, keep: { groups: [], ...keep }, logMs });
   }
 
-  /** To be called with each tick of the controller. */
+  /** Advances the running backup and times out listings. Call it on every controller tick. */
   tick(): void {
     const now = this.options.clock.now();
     if (this.configured?.keepMs === 0 && now - this.surveyedAt >= checkEveryMs)
@@ -191,7 +195,7 @@ export class Backups {
     if (report.type === 'surveyed') return this.surveyed(report);
     const { clock } = this.options;
     this.run?.reported(worker, report, clock.now(), clock.wall());
-    // What has ended is told at once.
+    // Record a finished backup immediately instead of at the next tick.
     if (this.run?.isOver === true) this.act(this.run.cancel('', clock.wall()));
   }
 
@@ -214,7 +218,7 @@ export class Backups {
       this.surveyed(unanswered(asked.run, `${worker} was lost while it looked`));
   }
 
-  /** The controller ends: so does what it has begun. */
+  /** Cancels the running backup. Called when the controller stops. */
   stop(): void {
     this.act(this.run?.cancel('The controller was stopped.', this.options.clock.wall()) ?? []);
   }
@@ -230,7 +234,7 @@ function unanswered(run: string, reason: string): Survey {
   return { type: 'surveyed', run, reason, backups: [], expired: [] };
 }
 
-/** The mark that the controller takes, as a run asks for it. */
+/** Adapts the controller's callback-based `takeMark` to the polling `MarkTaker` interface. */
 export class AskedMark implements MarkTaker {
   private asked = 0;
   private found: ReturnType<MarkTaker['tick']> = 'waiting';

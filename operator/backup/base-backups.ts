@@ -23,13 +23,16 @@ const surveyAgainMs = 30_000;
 const backoffMinMs = 30_000;
 const backoffMaxMs = 1_800_000;
 const deadlineMs = 6 * 3_600_000;
-/** The first backup during an outage. The interval then doubles, which limits load and storage. */
+/**
+ * Delay before the first backup during an outage. The interval then doubles, which limits load and storage.
+ */
 const outageBackupFirstMs = 300_000;
 const outageBackupMaxMs = 86_400_000;
 
+/** Periodically lists the target's backups and starts a base backup when the log archive needs one. */
 export class BaseBackups {
   private surveyAt = -Infinity;
-  /** The start of the log range for which the target was last surveyed. */
+  /** The start of the log range for which the target was last listed. */
   private surveyedSinceMs = 0;
   private isSurveying = false;
   private isStopped = false;
@@ -45,13 +48,17 @@ export class BaseBackups {
     private readonly options: BaseBackupsOptions,
   ) {}
 
-  /** @param keepMs - The length of the recovery window. */
+  /**
+   * Starts a listing or a backup if one is due.
+   *
+   * @param keepMs - The length of the recovery window.
+   */
   tick(now: number, keepMs: number): void {
     const { backups, measured } = this.options;
     const { sinceMs, markedMs } = this.archive;
     if (sinceMs === 0 || measured.fromMs < sinceMs) measured.fromMs = 0;
     if (measured.fromMs > 0) measured.latestPointMs = Math.max(measured.latestPointMs, markedMs);
-    // The backup in progress will be the newest base, so the target is surveyed when it completes.
+    // The backup in progress will be the latest base, so the target is listed when it completes.
     if (backups.current !== null) this.surveyAt = now;
     if (backups.current !== null || this.isSurveying) return;
     if (this.coverOutage(now)) return;
@@ -62,7 +69,7 @@ export class BaseBackups {
     this.isStopped = true;
   }
 
-  /** Handles the loss of files in the target: nothing is considered restorable until it has been surveyed. */
+  /** Handles the loss of files in the target: nothing is considered restorable until it is listed again. */
   filesLost(): void {
     const { measured } = this.options;
     measured.fromMs = 0;

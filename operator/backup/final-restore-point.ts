@@ -1,4 +1,4 @@
-/** Writes a final restore point when a controller shuts down in order. */
+/** Writes a final restore point during a graceful controller shutdown. */
 import type { Timers } from '../ports.js';
 import type { ArchivedLog } from './archived-log.js';
 

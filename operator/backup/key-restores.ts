@@ -1,6 +1,7 @@
 /**
- * Keys of a backup on their way back into the store that runs: at most one restore at a time. A worker does
- * the work; when it is lost, or cannot go on, another one goes on from the last partition that was done.
+ * Coordinates restoring keys from a backup into the running cluster, one restore at a time. A worker performs
+ * the restore. If it disconnects or cannot continue, another worker resumes after the last completed
+ * partition.
  */
 import { Buffer } from 'node:buffer';
 import { noKeys, sumOf } from '../../core/backup/key-restore-message.js';
@@ -12,15 +13,16 @@ import type { WorkerId } from '../../core/ring/ring-record.js';
 import { randomId } from '../../platform/random.js';
 import type { Clock } from '../ports.js';
 
+/** A request to restore keys. */
 export interface KeyRestoreWish {
-  /** Of whoever wishes it. */
+  /** Caller-chosen ID of the restore. */
   id: string;
   target: TargetSpec;
-  /** The cluster that was backed up. */
+  /** ID of the source cluster. */
   store: string;
-  /** Its name; '' for the newest that is whole. */
+  /** Backup ID; '' selects the latest complete backup. */
   backup: string;
-  /** Not null: the store as it was then. */
+  /** Target time for point-in-time recovery; null restores the backup as it is. */
   atMs: number | null;
   prefix: string;
   existing: 'keep' | 'replace';
@@ -29,16 +31,18 @@ export interface KeyRestoreWish {
 
 export interface KeyRestoreProgress {
   state: KeyRestoreReport['state'];
-  /** Why it waits or has failed; '' if it does neither. */
+  /** Why the restore is waiting or has failed; otherwise ''. */
   reason: string;
-  /** Name of the backup; '' until it is found. */
+  /** Backup ID; '' until the backup has been resolved. */
   backup: string;
   instantMs: number | null;
   partitions: number;
-  /** So many of them. */
+  /** Number of completed partitions. */
   done: number;
   counts: KeyCounts;
-  /** Some keys that came back or were replaced, and some that differ and stay. */
+  /**
+   * Sample of the keys that were restored or overwritten. `kept` samples those that differ and were skipped.
+   */
   changed: string[];
   kept: string[];
 }
@@ -52,51 +56,59 @@ export interface KeyRestoresOptions {
 interface Current {
   wish: KeyRestoreWish;
   progress: KeyRestoreProgress;
-  /** As it was when the present worker began. */
+  /** Progress at the time the current worker started. */
   before: KeyRestoreProgress;
   run: string;
-  /** Null: none works on it now. */
+  /** The assigned worker, or null if there is none. */
   worker: WorkerId | null;
   last: WorkerId | null;
   heardAt: number;
-  /** When it came forward last. */
+  /** Time at which the restore last made progress. */
   movedAt: number;
   restUntil: number;
 }
 
 const restMs = 5_000;
-/** A worker tells every second. */
+/** Timeout for a worker's progress reports, which it sends every second. */
 const silentMs = 15_000;
-/** What does not come forward for so long has failed: credentials may be put right until then. */
+/**
+ * A restore fails after this long without progress. It leaves time to fix problems such as bad credentials.
+ */
 const patienceMs = 600_000;
 
+/** The initial progress of a restore. */
 export const nothingDone: KeyRestoreProgress = {
   state: 'working',
   ...{ reason: '', backup: '', instantMs: null, partitions: 0, done: 0 },
   ...{ counts: noKeys, changed: [], kept: [] },
 };
 
-/** Of those that are over: until somebody has written down how they ended. */
+/** Maximum number of finished restores kept in memory, so that callers can persist their results. */
 const recentMax = 20;
 
+/** Assigns the current key restore to a worker and accumulates its progress across reassignments. */
 export class KeyRestores {
   private current: Current | null = null;
   private readonly recent = new Map<string, KeyRestoreProgress>();
 
   constructor(private readonly options: KeyRestoresOptions) {}
 
-  /** Whose keys are being brought back; null if nobody's. */
+  /** ID of the restore in progress, or null if there is none. */
   get busyWith(): string | null {
     return this.current?.wish.id ?? null;
   }
 
-  /** How far it is, or how it ended; null if nothing is known of it. */
+  /** Returns the progress or final result of a restore, or null if the ID is unknown. */
   progress(id: string): KeyRestoreProgress | null {
     const { current } = this;
     return current?.wish.id === id ? current.progress : (this.recent.get(id) ?? null);
   }
 
-  /** `before`: what an earlier controller has brought back of it. */
+  /**
+   * Starts a restore.
+   *
+   * @param before - The progress made under a previous controller, from which the restore resumes.
+   */
   begin(wish: KeyRestoreWish, before: KeyRestoreProgress = nothingDone): void {
     const now = this.options.clock.now();
     const working = { ...before, state: 'working', reason: '' } as const;
@@ -107,7 +119,7 @@ export class KeyRestores {
     this.tick();
   }
 
-  /** Nobody wants it any more. */
+  /** Cancels the restore in progress, if any. */
   cancel(): void {
     this.letGo();
     this.current = null;
@@ -121,7 +133,7 @@ export class KeyRestores {
     current.worker = null;
   }
 
-  /** To be called with each tick of the controller. */
+  /** Assigns a worker or detects an unresponsive one. Call it on every controller tick. */
   tick(): void {
     const { current } = this;
     if (current === null) return;
@@ -137,13 +149,13 @@ export class KeyRestores {
       .view()
       .workers.all()
       .filter(({ connected, liveness, runId }) => connected && liveness === 'alive' && runId !== '');
-    // Another one than the last, if there is any.
+    // Prefer a different worker than in the previous attempt.
     const worker = able.find(({ id }) => id !== current.last) ?? able[0];
     if (worker === undefined) return this.interrupted('No worker is there that could do it.');
     const run = randomId();
     Object.assign(current, { run, worker: worker.id, last: worker.id, heardAt: now, before: progress });
     const { target, store, backup, existing, isDryRun } = wish;
-    // What was begun with is gone on with, whatever came since.
+    // Resume at the original recovery point, even if later backups have appeared since.
     const atMs = backup === '' ? (progress.instantMs ?? wish.atMs) : wish.atMs;
     this.options.send(worker.id, {
       type: 'work',

@@ -1,7 +1,7 @@
 /**
- * Backups of a store on one machine by a schedule: each is begun when it is due, and after a good one those
- * are deleted that are not to be kept. What there is, is read from the target, never remembered: so what was
- * due while the machine was off is made up when it is back, and the first backup of all is made at once.
+ * Scheduled backups for a local cluster. Starts each backup when it is due, and applies the retention policy
+ * after a successful one. The list of backups is read from the target and not persisted locally. As a result,
+ * a backup missed while the host was off runs at startup, and the very first backup runs immediately.
  */
 import type { BackupProgress } from '../../core/backup/backup-run.js';
 import type { Keep } from '../../core/backup/retention.js';
@@ -13,17 +13,17 @@ import { intervalMs, nextTime } from './backup-times.js';
 
 export interface BackupSchedule {
   target: TargetSpec;
-  /** Cron times, in UTC. */
+  /** Cron expression, evaluated in UTC. */
   times: string;
   keep: Keep;
 }
 
 const lookMs = 5_000;
-/** So that a target which is away for a moment is asked again. */
+/** Retry interval for listing the target, which may be temporarily unavailable. */
 const surveyAgainMs = 10_000;
 
 export class ScheduledBackups {
-  /** What the target held when it was looked at last; null until it was. */
+  /** The latest listing of the target; null until the first one completes. */
   stored: Survey | null = null;
   private dueAt: number | null;
   private begun = '';
@@ -50,7 +50,7 @@ export class ScheduledBackups {
   private look(): void {
     const wall = this.timers.wall();
     if (this.begun !== '') this.ended(this.backups.progress(this.begun));
-    // The clock was ahead, and is not any more: what it named then may be years away.
+    // If the clock was ahead and has been corrected, the due time computed earlier may be years away.
     const next = nextTime(this.schedule.times, null, wall);
     if (next !== null && next < (this.dueAt ?? Infinity)) this.dueAt = next;
     if (this.dueAt !== null && wall >= this.dueAt && this.begun === '') this.begin(wall);
@@ -60,10 +60,10 @@ export class ScheduledBackups {
 
   private begin(wall: number): void {
     const { target, times } = this.schedule;
-    // A later one is not begun beside it.
+    // Backups do not overlap, so this one must finish before the next is due.
     const withinMs = Math.min(intervalMs(times, null, wall), 86_400_000);
     const begun = this.backups.begin({ target, withinMs, keepUntilMs: 0 });
-    // Something is in the way: it is tried again soon.
+    // A rejected backup is retried at the next poll.
     if ('refused' in begun) return;
     this.begun = begun.id;
     this.dueAt = nextTime(times, null, wall);

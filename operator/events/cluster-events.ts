@@ -1,4 +1,4 @@
-/** What the controller notes, as events for people, and the one that says that all is well again. */
+/** Converts controller log events into user-facing cluster events, including the recovery event. */
 import type { PartitionCounts } from '../../core/control/status/cluster-status.js';
 import type { ControllerNote } from '../controller.js';
 import type { Timers } from '../ports.js';
@@ -7,9 +7,9 @@ import type { TellEvent } from './event-batcher.js';
 import { RecoveryWatch } from './recovery-watch.js';
 
 export interface EventFacts {
-  /** Null while there is no ring, or this process does not know it. */
+  /** Returns the partition counts, or null if there is no ring or this process has not loaded it. */
   counts: () => PartitionCounts | null;
-  /** Somebody misses that worker: one that has never been there yet is not lost. */
+  /** Whether the worker's absence should be reported. False for a worker that has never been up. */
   isMissed: (worker: string) => boolean;
 }
 
@@ -24,7 +24,7 @@ export class ClusterEvents {
   ) {
     this.batcher = new EventBatcher(timers, tell);
     this.recovery = new RecoveryWatch(timers, facts.counts, (...told) => {
-      // What led there comes before the end.
+      // Emit the events that led to the recovery before the recovery event.
       this.batcher.flush();
       tell(...told);
     });

@@ -1,12 +1,13 @@
 /**
- * Turns what the controller notes into events for people, in sentences. Notes of one kind that come soon
- * after each other become one event: a failover of 64 partitions is one, not 64.
+ * Converts controller log events into human-readable cluster events. Events of the same kind that occur in
+ * quick succession are merged: a failover of 64 partitions produces one event, not 64.
  */
 import { partitionsText } from '../../core/control/status/cluster-status.js';
 import type { ControllerNote } from '../controller.js';
 import type { Timers } from '../ports.js';
 
 export type EventType = 'Normal' | 'Warning';
+/** Emits a cluster event. The parameters match the fields of a Kubernetes Event. */
 export type TellEvent = (type: EventType, reason: string, text: string) => void;
 
 interface EventBatch {
@@ -16,7 +17,7 @@ interface EventBatch {
   workers: Set<string>;
 }
 
-/** What happens for long is told in fewer sentences. */
+/** Batching windows, in milliseconds. Long-running activities use the longer one to emit fewer events. */
 const batchMs = { prompt: 1_000, patient: 10_000 };
 const promptKinds = new Set(['first', 'failover']);
 const reasonsMax = 3;
@@ -71,14 +72,14 @@ export class EventBatcher {
     }
     known.count += count;
     known.tookMs = Math.max(known.tookMs, tookMs);
-    // For how long someone is away differs from one to the next, and says no more than the time of the event.
+    // Strip the downtime from the reason: it differs between entries, and the event's timestamp conveys it.
     const why =
       reason === 'placement' ? 'each worker is to hold its share' : reason.replace(/ for \d+ s$/, '');
     if (why !== '' && known.reasons.size < reasonsMax) known.reasons.add(why);
     if (worker !== '' && known.workers.size < workersMax) known.workers.add(worker);
   }
 
-  /** Tells at once what still waits for more of its kind. */
+  /** Emits all pending batches immediately. */
   flush(): void {
     for (const kind of [...this.batches.keys()]) this.tellBatch(kind);
   }
@@ -112,7 +113,7 @@ export class EventBatcher {
   }
 }
 
-/** `850 ms`, `12.3 s`, `4 min`. */
+/** Formats a duration, for example as `850 ms`, `12.3 s` or `4 min`. */
 export function durationText(durationMs: number): string {
   if (durationMs < 1_000) return `${Math.round(durationMs)} ms`;
   if (durationMs < 60_000) return `${(durationMs / 1_000).toFixed(1)} s`;

@@ -1,10 +1,11 @@
 /**
- * What happened of late, in memory: for whoever opens the live page after the fact. Bounded. What an earlier
- * controller told goes before it.
+ * Bounded in-memory history of recent cluster events, for display on the status page. Events emitted by a
+ * previous controller can be merged in.
  */
 import type { EventSnapshot } from '../../core/snapshot/cluster-snapshot.js';
 import type { EventType } from './event-batcher.js';
 
+/** An event that has not been assigned an ID in this log. */
 export type PastEvent = Omit<EventSnapshot, 'id'>;
 
 const eventsMax = 200;
@@ -16,7 +17,7 @@ export class EventLog {
 
   constructor(
     private readonly wall: () => number,
-    /** Something was added. */
+    /** Called after events have been added. */
     private readonly changed: () => void = () => undefined,
   ) {}
 
@@ -25,7 +26,7 @@ export class EventLog {
     this.append([{ at: this.wall(), severity, reason, text: text.slice(0, textLengthMax) }]);
   }
 
-  /** What was told elsewhere, in any order. All are numbered anew, so viewers get them anew. */
+  /** Merges events from another source, in any order. All events get new IDs, so viewers fetch them again. */
   recall(earlier: readonly PastEvent[]): void {
     if (earlier.length === 0) return;
     const all = [...earlier, ...this.events].sort((a, b) => a.at - b.at);
@@ -33,7 +34,7 @@ export class EventLog {
     this.append(all);
   }
 
-  /** Oldest first. */
+  /** Returns all events, oldest first. */
   all(): EventSnapshot[] {
     return this.events;
   }
@@ -46,7 +47,7 @@ export class EventLog {
   }
 }
 
-/** What can be read of such a list. */
+/** Parses an untrusted list of events, skipping malformed entries. */
 export function pastEventsOf(value: unknown): PastEvent[] {
   if (!Array.isArray(value)) return [];
   return (value as Partial<Record<keyof PastEvent, unknown>>[]).flatMap((found) => {

@@ -1,8 +1,8 @@
 /**
- * Tells when the cluster is whole again after something happened to it. It looks once in a while from the
- * disturbance on until then, and not at all while nothing is wrong.
+ * Emits an event when the cluster is fully replicated again after a disruption. It polls the partition counts
+ * from the disruption until recovery, and does not poll while the cluster is healthy.
  *
- *   quiet --(worker lost, failover, copy, quorum lost, new ring)--> disturbed --(all replicated)--> quiet
+ *   healthy --(worker down, failover, rebuild, quorum lost, new ring)--> disrupted --(replicated)--> healthy
  */
 import { partitionsText } from '../../core/control/status/cluster-status.js';
 import type { PartitionCounts } from '../../core/control/status/cluster-status.js';
@@ -25,14 +25,14 @@ export class RecoveryWatch {
 
   constructor(
     private readonly timers: Timers,
-    /** Null while this process does not know. */
+    /** Returns the partition counts, or null if this process does not know them. */
     private readonly counts: () => PartitionCounts | null,
     private readonly tell: TellEvent,
   ) {}
 
   note({ message, fields }: ControllerNote): void {
     if (this.disturbedAt !== null || !disturbing.has(message)) return;
-    // Primaries that are handed over leave everything replicated.
+    // A primary handover does not reduce replication.
     if (fields.kind === 'move') return;
     this.disturbedAt = this.timers.now();
     this.lookLater();

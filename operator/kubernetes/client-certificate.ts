@@ -1,7 +1,8 @@
 /**
- * The certificate by which clients know a cluster on Kubernetes. cert-manager makes it where an issuer is
- * named, else an authority of the cluster's own, whose key no worker sees. It lies in a Secret that the
- * workers mount; what clients have to believe lies in a ConfigMap, for anybody to read.
+ * Manages the serving certificate of the client port on Kubernetes. If an issuer is configured, cert-manager
+ * issues it. Otherwise a cluster-specific CA does, whose private key is never exposed to workers. The
+ * certificate is stored in a Secret that the workers mount. The CA certificate that clients must trust is
+ * published in a ConfigMap.
  */
 import { X509Certificate } from 'node:crypto';
 import { isGood, isGoodAuthority, issue, newAuthority } from '../../platform/tls/own-authority.js';
@@ -28,9 +29,9 @@ export interface ClientCertificateOptions {
 const lookAgainMs = 10_000;
 const fields = { cert: 'tls.crt', key: 'tls.key', ca: 'ca.crt' } as const;
 
-/** A timeout or conflict, which has no message, or a server error. */
+/** A transient failure. The message is empty for a timeout or conflict, and set for a server error. */
 class TryAgain extends Error {}
-/** A person has to do something: the message says what is wrong. */
+/** A permanent failure that an administrator must fix. The message describes the problem. */
 class Refused extends Error {}
 
 type Data = Record<string, string>;
@@ -40,7 +41,7 @@ interface Kept {
 }
 
 export class ClientCertificate {
-  /** Why there is none that can be used, in a sentence; '' if there is one, or none is needed. */
+  /** Why there is no usable certificate; '' if there is one or none is needed. */
   problem = '';
   private lookedAt = -Infinity;
   private lookedFor = '';
@@ -48,7 +49,10 @@ export class ClientCertificate {
 
   constructor(private readonly options: ClientCertificateOptions) {}
 
-  /** Answers whether it is known how things stand: by the certificate, or by what is wrong with it. */
+  /**
+   * Reconciles the certificate. Returns false if a transient failure left its state unknown; otherwise the
+   * certificate is usable or `problem` describes why not.
+   */
   async keep(cluster: KvorumCluster): Promise<boolean> {
     const { timers } = this.options;
     const { uid, spec } = cluster;
@@ -56,7 +60,8 @@ export class ClientCertificate {
     const asked = JSON.stringify([uid, isNeeded, spec.issuer, spec.certificateNames]);
     if (asked === this.lookedFor && timers.now() - this.lookedAt < lookAgainMs) return true;
     try {
-      // Also for clients that speak in plain: whoever has them use TLS one day need not wait for it then.
+      // Issue a certificate even while clients use plaintext, so that enabling TLS later need not wait for
+      // one.
       this.tell(await (spec.issuer === null ? this.ownOne(cluster) : this.issued(cluster)));
       this.problem = '';
     } catch (error) {
@@ -102,7 +107,7 @@ export class ClientCertificate {
     return certificate.cert;
   }
 
-  /** The Secret as it is, or as it is made now. */
+  /** Returns the certificate and key in the Secret `name`, replacing them if they are missing or invalid. */
   private async keyed(
     cluster: KvorumCluster,
     name: string,
@@ -123,7 +128,7 @@ export class ClientCertificate {
     return made;
   }
 
-  /** As cert-manager has made it. */
+  /** Applies the cert-manager Certificate and returns the issued certificate as PEM. */
   private async issued(cluster: KvorumCluster): Promise<string> {
     const { tls } = namesOf(cluster.name);
     const { namespace } = cluster;
@@ -140,7 +145,7 @@ export class ClientCertificate {
     const cert = text(fields.cert);
     if (cert === '') throw new Refused(`Waiting for cert-manager to fill Secret ${tls}`);
     if (!isCertificate(cert)) throw new Refused(`${fields.cert} of Secret ${tls} is not a PEM certificate`);
-    // An issuer that everybody knows names no CA.
+    // A publicly trusted issuer provides no CA certificate.
     if (text(fields.ca) !== '') await this.publish(cluster, text(fields.ca));
     return cert;
   }

@@ -1,7 +1,7 @@
 /**
- * Every write that the operator makes for a cluster's objects. A view may be old when a plan is made from
- * it, so what could do harm is founded on what the API server says at that moment, and carries the version
- * that it was founded on.
+ * Performs the operator's writes to a cluster's Kubernetes objects. Plans are computed from a watch cache
+ * that may be stale, so each destructive action first rechecks its preconditions against the API server, and
+ * is conditional on the resource version or UID that it checked.
  */
 import type { LoadOutcome } from '../ports.js';
 import type { ApiObject, StatefulSet, Volume, VolumeClaim } from './api/api-objects.js';
@@ -24,8 +24,11 @@ import { nodePath, objectPath, volumePath } from './api/resource-paths.js';
 import type { Resource } from './api/resource-paths.js';
 
 /**
- * `later`: the view was old, or there was no answer; `refused`: the API server does not take it;
- * `unneeded`: a closer look shows that nothing is to be done.
+ * The result of an action.
+ *
+ * - `later`: the cache was stale or the failure is transient; retry.
+ * - `refused`: the API server rejected the request permanently.
+ * - `unneeded`: a fresh read showed that the action is not required.
  */
 export interface Outcome {
   type: 'done' | 'later' | 'refused' | 'unneeded';
@@ -51,8 +54,8 @@ export class ClusterActions {
   }
 
   /**
-   * Made or changed only if it still is what the plan was made from; shrunk only past workers that hold
-   * nothing.
+   * Creates or updates the StatefulSet, provided that it still matches the observation on which the plan is
+   * based. Scales down only if the removed workers have no replicas.
    */
   async applyStatefulSet(
     desired: DesiredObject,
@@ -112,7 +115,7 @@ export class ClusterActions {
     return outcomeOf(await this.send(patchRequest(path, { metadata: { labels: notForVelero } })));
   }
 
-  /** The claim first: the new pod then comes with a new one. */
+  /** Deletes the PVC and then the pod. This order ensures that the replacement pod gets a new PVC. */
   async replaceVolume(lost: LostVolume, observation: Observation): Promise<Outcome> {
     const problem = (await this.whyNotFor(observation)) || (await this.isNodeThere(lost.node));
     if (problem !== '') return later(problem);
@@ -123,7 +126,10 @@ export class ClusterActions {
     return gone.type === 'done' ? this.removeExactly('pods', worker, podUid) : gone;
   }
 
-  /** Null if the volume went with the node: one that others can reach only waits for one that has room. */
+  /**
+   * Returns null if the volume was lost with the node; otherwise the outcome to report instead of replacing
+   * it. A volume that other nodes can attach is kept: its pod is only waiting for a node with free capacity.
+   */
   private async whyKept({ claim, node }: LostVolume): Promise<Outcome | null> {
     const path = objectPath('persistentvolumeclaims', this.options.namespace, claim);
     const found = await this.send({ method: 'GET', path });
@@ -136,7 +142,9 @@ export class ClusterActions {
     return isDiskIn(node, volume.body as Volume) ? null : { type: 'unneeded', reason: '' };
   }
 
-  /** Only if nobody has changed the pod since: what its kubelet says of it counts for more. */
+  /**
+   * Marks a pod as not ready, unless it changed since it was observed: the kubelet's status takes precedence.
+   */
   async withdraw({ pod, resourceVersion, conditions }: Withdrawal): Promise<Outcome> {
     const path = `${objectPath('pods', this.options.namespace, pod)}/status`;
     return outcomeOf(
@@ -162,7 +170,7 @@ export class ClusterActions {
     return outcomeOf(await this.send(patchRequest(path, { metadata: { resourceVersion, annotations } })));
   }
 
-  /** Why nothing may be done any more for the cluster as it was seen; '' if all is as it was. */
+  /** Rereads the KvorumCluster. Returns why the observation is no longer valid, or '' if it still is. */
   private async whyNotFor({ cluster }: Observation): Promise<string> {
     const { namespace, cluster: name } = this.options;
     const reply = await this.send({ method: 'GET', path: objectPath('kvorumclusters', namespace, name) });
@@ -173,7 +181,7 @@ export class ClusterActions {
     return now.generation === cluster.generation ? '' : 'the KvorumCluster was changed';
   }
 
-  /** The turn has passed to another pod since. */
+  /** Returns a reason to abort if the restart annotation changed since the observation; otherwise ''. */
   private async isMarkedElse({ statefulSet }: Observation): Promise<string> {
     const { name = '' } = statefulSet?.metadata ?? {};
     const reply = await this.send({
@@ -214,7 +222,7 @@ function withVersion(body: object, resourceVersion: string): object {
   return { ...body, metadata: { ...metadata, resourceVersion } };
 }
 
-/** 4xx, but for those that pass: conflicts, too many requests, time-outs. */
+/** Maps a reply to an outcome. A 4xx status is permanent, except for 404, 408, 409 and 429. */
 export function outcomeOf(reply: ApiReply): Outcome {
   if (reply.type === 'done') return done;
   const passing =

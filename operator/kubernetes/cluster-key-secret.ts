@@ -1,6 +1,6 @@
 /**
- * The key of a cluster on Kubernetes: a Secret that the operator makes, and that workers mount. A person may
- * change it at any time; it is read again and again.
+ * Manages the cluster key on Kubernetes. The operator creates it in a Secret that the workers mount. An
+ * administrator may rotate it at any time, so the Secret is reread every `rereadMs`.
  */
 import { ClusterKeyError, ClusterKeys, newKeyLine } from '../../platform/stream/cluster-keys.js';
 import type { Timers } from '../ports.js';
@@ -27,7 +27,7 @@ export class ClusterKeySecret {
   readonly keys = new ClusterKeys();
   private text = '';
   private readAt = -Infinity;
-  /** Why there is no key that can be used, in a sentence; '' if there is one. */
+  /** Why the Secret provides no usable key; '' if it does. */
   problem = '';
 
   constructor(private readonly options: ClusterKeySecretOptions) {}
@@ -37,7 +37,10 @@ export class ClusterKeySecret {
     return this.keys.all.length > 0;
   }
 
-  /** Answers whether it is known how things stand: by the keys, or by what is wrong with them. */
+  /**
+   * Loads the keys, creating the Secret if it is missing. Returns false if a transient failure left the state
+   * unknown; otherwise keys are loaded or `problem` describes why not.
+   */
   async read(cluster: KvorumCluster): Promise<boolean> {
     const { transport, timers } = this.options;
     if (timers.now() - this.readAt < rereadMs) return true;
@@ -57,7 +60,10 @@ export class ClusterKeySecret {
     return true;
   }
 
-  /** One that was deleted comes back as it was: the workers that run still have it. */
+  /**
+   * Creates the Secret. A deleted Secret is recreated with its previous keys, which running workers still
+   * use.
+   */
   private create(cluster: KvorumCluster, name: string): Promise<ApiReply> {
     const { namespace } = cluster;
     if (this.text === '') this.text = newKeyLine();
@@ -87,7 +93,7 @@ export class ClusterKeySecret {
       this.problem = '';
     } catch (error) {
       if (!(error instanceof ClusterKeyError)) throw error;
-      // What was read before goes on being used: the workers do the same.
+      // Keep using the previous keys, as the workers do.
       this.tell(error.message);
     }
   }

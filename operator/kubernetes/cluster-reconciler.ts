@@ -1,7 +1,7 @@
 /**
- * Observe, plan, act, over and over, for one cluster. A pass begins when something changed and at least once
- * a second; it ends at the first write that does not go through, and the next one begins from what is seen
- * then.
+ * The reconciliation loop for one KvorumCluster: observe, plan, act. A reconciliation starts after every
+ * change and at least once per second. It stops at the first failed write, and the next one starts from a
+ * fresh observation.
  */
 import { isTerminating } from './api/api-objects.js';
 import { backupHealth } from '../backup/backup-health.js';
@@ -60,7 +60,7 @@ const idleMs = 1_000;
 const soonMs = 20;
 const backoffMinMs = 100;
 const backoffMaxMs = 5_000;
-/** What somebody changed by hand, where no watch tells, is put right after this. */
+/** Interval at which objects are reapplied, to revert manual changes that no watch reports. */
 const applyAgainMs = 300_000;
 const growAgainMs = 60_000;
 
@@ -72,7 +72,7 @@ export class ClusterReconciler {
   private cancelTimer: (() => void) | null = null;
   private dueAt = Infinity;
   private readonly applied = new Map<string, Applied>();
-  /** By claim: what the API server said when it was asked to grow. */
+  /** The API server's last rejection of a volume expansion, by PVC name. */
   private readonly refusedGrowth = new Map<string, { to: string; at: number; reason: string }>();
   private refusedObjects = new Map<string, string>();
   private readonly actions: ClusterActions;
@@ -112,7 +112,7 @@ export class ClusterReconciler {
     this.options.host.stop();
   }
 
-  /** Something that it looks at is another. */
+  /** Schedules a reconciliation because a watched object has changed. */
   changed(): void {
     if (this.passing) this.again = true;
     else this.wake(soonMs);
@@ -137,7 +137,8 @@ export class ClusterReconciler {
     const { timers, measurements } = this.options;
     const startedAt = timers.now();
     const result = await this.reconcile().then(
-      // The alert on failed passes is the only lasting sign of a suspension, since no status is written.
+      // The alert on failed reconciliations is the only lasting sign of a suspension, since no status is
+      // written.
       (fine): ReconcileResult => (this.wasSuspended ? 'failed' : fine ? 'done' : 'later'),
       (error: unknown): ReconcileResult => {
         this.options.warn('reconciliation failed', { resources: 'kvorumclusters', ...errorFields(error) });
@@ -178,7 +179,7 @@ export class ClusterReconciler {
     };
   }
 
-  /** Answers whether everything went through. */
+  /** Runs one reconciliation. Returns whether all of its steps succeeded. */
   private async reconcile(): Promise<boolean> {
     await this.options.source.refresh();
     const home = await this.home.read();
@@ -196,7 +197,7 @@ export class ClusterReconciler {
     const observation = this.observe(home, sourced);
     const { cluster } = observation;
     if (!(await clusterKey.read(cluster))) return false;
-    // Without a valid `issuerRef`, the operator would replace the certificate of cert-manager by its own.
+    // Without a valid `issuerRef`, the operator would replace cert-manager's certificate with its own.
     const isTrusted = sourced.isComplete && !cluster.problems.some((text) => text.startsWith('clients'));
     if (isTrusted && !(await certificate.keep(cluster))) return false;
     if (!this.isStillActive()) return true;
@@ -235,7 +236,7 @@ export class ClusterReconciler {
 
   private async act(plan: ClusterPlan, observation: Observation): Promise<boolean> {
     for (const withdrawal of plan.withdrawals) {
-      // Of use, yet nothing depends on it: what else is to be done does not wait for it.
+      // Marking a pod as not ready is best effort: a failure does not block the remaining steps.
       this.isFine(await this.actions.withdraw(withdrawal), 'status of pods');
     }
     for (const object of plan.supportingObjects) {
@@ -321,7 +322,9 @@ export class ClusterReconciler {
     return fine;
   }
 
-  /** Told once in the log; a refusal stands in the status until it is over. */
+  /**
+   * Returns whether an action succeeded. A rejection is logged once and stays in the status until resolved.
+   */
   private isFine(outcome: Outcome, what: string): boolean {
     if (outcome.type !== 'refused') {
       this.refusedObjects.delete(what);

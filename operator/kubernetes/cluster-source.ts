@@ -97,7 +97,8 @@ export class ClusterSource {
     const { transport, timers, namespace, cluster, revision, watch } = this.options;
     const cached = watch.get(cluster);
     if (cached === undefined || isTerminating(cached) || this.isFresh(cached)) return;
-    // Reading the record first makes its version a precondition for the age of the object.
+    // Read the record before the object, so that a conditional write of the record never stores an older
+    // spec.
     const stored = await this.load();
     if (stored === null) return;
     const path = objectPath('kvorumclusters', namespace, cluster);

@@ -1,6 +1,6 @@
 /**
- * The views of the cluster's objects that every operator keeps, active or not, so that one that takes over
- * knows at once.
+ * Watch caches of the cluster's Kubernetes objects. Standby operators maintain them too, so that they can
+ * take over without delay.
  */
 import type { ApiList, ApiObject, Pod, StatefulSet, VolumeClaim } from './api/api-objects.js';
 import { itemsOf, nameOf } from './api/api-objects.js';
@@ -28,11 +28,11 @@ export class ClusterWatches {
   readonly statefulSets: ListWatch<StatefulSet>;
   readonly pods: ListWatch<Pod>;
   readonly claims: ListWatch<VolumeClaim>;
-  /** By whose pods volumes with backups are handed out. Nothing else waits for them. */
+  /** StatefulSets whose pods serve backup volumes. Not included in `synced`. */
   readonly claimServers: ListWatch<StatefulSet>;
-  /** Who may do what. Nothing else waits for them. */
+  /** KvorumAccess objects. Not included in `synced`. */
   readonly accesses: ListWatch<ApiObject>;
-  /** Null while nodes cannot be read. */
+  /** The zone of each node, by node name; null until the nodes have been listed successfully. */
   zones: ReadonlyMap<string, string> | null = null;
   private zonesAsked = false;
   private toldOfNodes = false;
@@ -80,7 +80,10 @@ export class ClusterWatches {
     return new ListWatch<T>({ path, query, transport, timers, changed, failed });
   }
 
-  /** Nodes come and go seldom, and only their labels count: read now and then, without their status. */
+  /**
+   * Polls the nodes' metadata instead of watching them: nodes change rarely, and only their labels are
+   * needed.
+   */
   private async readZones(): Promise<void> {
     const { transport, timers, changed, warn } = this.options;
     const reply = await transport.request({ method: 'GET', path: nodesPath, metadataOnly: true });

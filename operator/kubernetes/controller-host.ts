@@ -1,7 +1,7 @@
 /**
- * Runs the controller of the cluster while this operator is the active one. A change of the times that it
- * works by or of the replication factor, or another KvorumCluster of the same name, replaces it by a new one,
- * which goes on from what it sees.
+ * Runs the cluster's controller while this operator is the active one. The controller is replaced when its
+ * limits, the replication factor or the restore source change, or when the KvorumCluster is recreated. The
+ * new controller continues from the observed state.
  */
 import type { Limits } from '../../core/limits.js';
 import type { AccessCopy } from '../../core/protocol/access-copy.js';
@@ -29,7 +29,7 @@ export interface ClosableLinks extends Links {
   close(): void;
 }
 
-/** What one worker that is there says of who may do what; null if it has no document. */
+/** The version and hash of the access policy that a worker reports. `access` is null if it has no policy. */
 export interface HeldAccess {
   worker: string;
   access: { version: number; hash: string } | null;
@@ -38,9 +38,9 @@ export interface HeldAccess {
 export interface ControllerHostOptions {
   transport: ApiTransport;
   timers: Timers;
-  /** Of this process; differs from that of any other operator. */
+  /** Unique ID of this operator process. */
   identity: string;
-  /** For what the KvorumCluster says nothing of. */
+  /** Defaults for the limits that the KvorumCluster does not specify. */
   limits: Limits;
   createLinks: (
     controllerId: string,
@@ -69,13 +69,15 @@ const settleMs = 5_000;
 export class ControllerHost {
   private running: Running | null = null;
   private count = 0;
-  /** As the KvorumCluster says it now. */
+  /** The current `spec.acceptLoss` of the KvorumCluster. */
   private acceptedLoss = '';
   private access: AccessCopy | null = null;
 
   constructor(private readonly options: ControllerHostOptions) {}
 
-  /** Starts it where there is none, and tells it of the workers. */
+  /**
+   * Starts or replaces the controller as needed, and updates its log archive settings and expected workers.
+   */
   ensure(cluster: KvorumCluster, expected: WorkerExpectation[]): void {
     this.acceptedLoss = cluster.spec.acceptLoss;
     const limits = limitsOfCluster(cluster.spec, this.options.limits);
@@ -96,14 +98,16 @@ export class ControllerHost {
     running.controller.workersExpected(expected);
   }
 
-  /** Who may do what, for the workers of this controller and of those after it. */
+  /** Distributes the access policy to the workers. It is retained for later controllers. */
   publishAccess(document: AccessCopy): void {
     if (this.access?.version === document.version && this.access.hash === document.hash) return;
     this.access = document;
     this.running?.controller.accessChanged(document);
   }
 
-  /** Of workers that are not lost: who is not there lets nobody in. */
+  /**
+   * Returns the policy of each expected worker, except those declared dead, which are not serving clients.
+   */
   heldAccess(): HeldAccess[] {
     const workers = this.running?.controller.controllerView().workers.all() ?? [];
     return workers
@@ -121,8 +125,8 @@ export class ControllerHost {
   }
 
   /**
-   * Resolves once no partition is between two configurations, or after so long: what is left in between is
-   * not served until the next controller has found it.
+   * Resolves once no reconfiguration is in progress, or after `withinMs`. A partition left
+   * mid-reconfiguration is unavailable until the next controller completes it.
    */
   async finish(withinMs: number): Promise<void> {
     const { timers, limits } = this.options;
@@ -155,12 +159,12 @@ export class ControllerHost {
     return this.running?.controller.controllerView() ?? null;
   }
 
-  /** Of the controller that runs now. */
+  /** Returns the `Backups` of the running controller, or null if none is running. */
   backups(): Backups | null {
     return this.running?.controller.backups ?? null;
   }
 
-  /** Of the controller that runs now. */
+  /** Returns the `KeyRestores` of the running controller, or null if none is running. */
   keyRestores(): KeyRestores | null {
     return this.running?.controller.keyRestores ?? null;
   }
@@ -173,7 +177,7 @@ export class ControllerHost {
     return this.running?.controller.ring() ?? null;
   }
 
-  /** The document as the API server has it now. */
+  /** Loads the persisted ring directly from the API server. */
   loadRing(cluster: KvorumCluster, done: (result: LoadOutcome) => void): void {
     this.ringStore(cluster, limitsOfCluster(cluster.spec, this.options.limits)).load(done);
   }
@@ -241,7 +245,8 @@ export class ControllerHost {
       labels: { ...labelsOf(cluster.name, 'operator'), ...notForVelero },
       annotations: secureDefaultsAnnotations,
       owner: ownerReference(cluster),
-      // The controller waits for less, and for so long after silences; this bounds how long a call is kept.
+      // The controller's own timeout is shorter but grows after timeouts. This caps how long a request stays
+      // open.
       timeoutMs: 4 * limits.casMs,
     });
   }

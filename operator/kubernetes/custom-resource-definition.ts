@@ -24,6 +24,7 @@ export const customResources = [
 export type CustomResource = (typeof customResources)[number];
 export type Definitions = Readonly<Record<CustomResource, ApiObject>>;
 
+/** Annotation on a CRD that contains its schema revision. */
 export const revisionAnnotation = 'kvorum.dev/schema-revision';
 
 /** Helm 4 rejects a chart whose CRD differs from one that another field manager wrote. */

@@ -25,6 +25,7 @@ export interface DefinitionGuardOptions {
   warn: (message: string, fields: Record<string, string>) => void;
 }
 
+/** The command that messages suggest for upgrading the CRDs manually. */
 export const upgradeCommand = 'kubectl apply --server-side --force-conflicts -f charts/kvorum/crds';
 
 /** Interval of checks in addition to the watch. */

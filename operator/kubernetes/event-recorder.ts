@@ -1,7 +1,7 @@
 /**
- * Events: what happened, for whoever types `kubectl describe` or `kubectl get events`. They are told once and
- * may get lost. An operator that takes over shows those of the others on its page; nothing else depends on
- * them.
+ * Records Kubernetes Events for the KvorumCluster, as shown by `kubectl describe` and `kubectl get events`.
+ * Delivery is best effort, without retries. An operator that takes over displays its predecessors' events on
+ * the status page; nothing else depends on them.
  */
 import type { EventsV1Event } from '@kubernetes/client-node';
 import type { EventType, TellEvent } from '../events/event-batcher.js';
@@ -23,7 +23,7 @@ export interface EventRecorderOptions {
 }
 
 const waitingMax = 64;
-/** Events API: at most 1,024 bytes. */
+/** The Events API limits a note to 1,024 bytes. */
 const noteLengthMax = 900;
 const instanceLengthMax = 128;
 const listedMax = 500;
@@ -73,7 +73,10 @@ export class EventRecorder {
     void this.send();
   }
 
-  /** What other operators of this cluster have told in the last hour; none where that cannot be read. */
+  /**
+   * Returns the events recorded by other operators of this cluster, which Kubernetes retains for an hour by
+   * default. Returns an empty list if they cannot be read.
+   */
   async ofOthers(namespace: string, cluster: string): Promise<PastEvent[]> {
     const { transport, identity } = this.options;
     const path = collectionPath('events', namespace);

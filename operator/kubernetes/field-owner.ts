@@ -1,2 +1,2 @@
-/** Under which name the operator's fields stand in `managedFields`. */
+/** The operator's field manager name, as it appears in `managedFields`. */
 export const fieldManager = 'kvorum-operator';

@@ -1,6 +1,6 @@
 /**
- * The operator of one cluster on Kubernetes: watches for everyone, an election, and for the one that is
- * elected the controller and the passes over the cluster's objects.
+ * The Kubernetes operator for one cluster. Every replica maintains watch caches and takes part in leader
+ * election. The elected replica also runs the controller and the reconcilers.
  */
 import type { TargetSpec } from '../../core/backup/target-spec.js';
 import type { ClusterStatus } from '../../core/control/status/cluster-status.js';
@@ -56,23 +56,23 @@ export interface KubernetesOperatorOptions {
   limits: Limits;
   createLinks: ControllerHostOptions['createLinks'];
   watchProcess: WatchProcess;
-  /** On which another operator listens: the same as this one. */
+  /** The port on which all operator replicas listen. */
   port: number;
   measurements?: OperatorMeasurements;
   log: OperatorLog;
-  /** Told of every event, besides the API server. */
+  /** Receives every event, in addition to the API server. */
   tell: TellEvent;
-  /** Told of what other operators have told, once this one is active. */
+  /** Receives the events of previous operators when this one becomes active. */
   recall?: (events: readonly PastEvent[]) => void;
   /** The CRDs that this operator was built for. */
   definitions: Definitions;
   /** Whether to apply `definitions` where the installed CRDs are missing or outdated. */
   managesDefinitions: boolean;
-  /** The JSON at an address outside the cluster, where issuers of tokens keep their keys. */
+  /** Fetches JSON from a URL outside the Kubernetes cluster. Used for the keys of token issuers. */
   readPublic: (url: string) => Promise<unknown>;
 }
 
-/** Most moves take a fraction of it. */
+/** Maximum wait for reconfigurations at shutdown. Most finish in a fraction of this time. */
 const finishMs = 3_000;
 
 export class KubernetesOperator {
@@ -166,7 +166,10 @@ export class KubernetesOperator {
     for (const guard of this.guards.values()) guard.start();
   }
 
-  /** Ends what partitions wait for, then gives the Lease back; the rest is the next one's. */
+  /**
+   * Shuts down gracefully: writes a final restore point, waits for reconfigurations in progress, and releases
+   * the Lease. The next active operator handles any remaining work.
+   */
   async stop(): Promise<void> {
     try {
       await Promise.all([this.host.writeFinalRestorePoint(), this.host.finish(finishMs)]);
@@ -189,23 +192,23 @@ export class KubernetesOperator {
     return this.election.isActive;
   }
 
-  /** Why it is not ready; null if it is. A follower is, once it could take over. */
+  /** Returns why the operator is not ready, or null if it is. A standby is ready once it could take over. */
   notReady(): string | null {
     if (!this.watches.synced) return 'the objects of the cluster have not been listed yet';
     return this.election.isActive || this.following !== '' ? null : 'the Lease has not been read yet';
   }
 
-  /** Null while another operator is the active one. */
+  /** Returns the cluster status, or null if this operator is not running the controller. */
   status(): ClusterStatus | null {
     return this.host.status();
   }
 
-  /** Null while another operator is the active one, or there is no cluster. */
+  /** Returns the controller's state, or null if another operator is active or the cluster does not exist. */
   controllerView(): ControllerView | null {
     return this.host.controllerView();
   }
 
-  /** The name of the active operator; '' while that is not known. */
+  /** Returns the name of the active operator, or '' if it is unknown. */
   active(): string {
     return this.election.isActive ? this.options.identity : this.following;
   }
@@ -214,7 +217,10 @@ export class KubernetesOperator {
     return this.host.ring();
   }
 
-  /** Who has never been there is not lost, nor is a removed worker that holds nothing and ends. */
+  /**
+   * Whether the loss of a worker should be reported. It is not before a ring exists, or if a drained worker
+   * without replicas exits.
+   */
   private isMissed(worker: string): boolean {
     const ring = this.host.ring();
     if (ring === null) return false;
@@ -269,7 +275,9 @@ export class KubernetesOperator {
     });
   }
 
-  /** Where the cluster's backups are, and under which name. */
+  /**
+   * Returns the backup target and the cluster ID under which backups are stored, or null without a target.
+   */
   private backupSource(): { target: TargetSpec; store: string } | null {
     const cluster = this.cluster();
     const target = cluster?.spec.backup.target ?? null;

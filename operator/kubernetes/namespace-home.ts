@@ -1,7 +1,7 @@
 /**
- * The home of a cluster on Kubernetes: the UID of its namespace, which no copied volume brings along. Asked
- * for once, before anything else is done: the workers' pods are told of it, and another answer would restart
- * them all.
+ * Determines the deployment ID of a cluster on Kubernetes. It is the UID of the namespace, which a cloned
+ * volume does not carry over. It is read once, before any other reconciliation, because it is part of the
+ * workers' pod template and a different value would restart all of them.
  */
 import { explain, isNotFound } from './api/api-transport.js';
 import type { ApiObject } from './api/api-objects.js';
@@ -12,7 +12,7 @@ import { namespacePath } from './api/resource-paths.js';
 const forbidden = 403;
 
 export class NamespaceHome {
-  /** '' if this operator may not read its namespace; null until it is known. */
+  /** The deployment ID; '' if the namespace cannot be read, and null until it has been determined. */
   private home: string | null = null;
 
   constructor(

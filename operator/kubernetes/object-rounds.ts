@@ -1,7 +1,7 @@
 /**
- * Looks at the objects of some kinds again and again, while this operator is the active one: the orders that
- * people give by them. A round begins a while after the one before has ended, and none before all are listed.
- * Without the definitions, or the rights, there is none.
+ * A periodic reconciliation loop over custom resources that represent user requests, such as backups. It runs
+ * while this operator is active. Each reconciliation starts `pauseMs` after the previous one finished, and
+ * only once all watched kinds have been listed. It therefore never runs if a CRD or a permission is missing.
  */
 import type { Timers } from '../ports.js';
 import type { ApiObject } from './api/api-objects.js';
@@ -15,7 +15,9 @@ export interface ObjectRoundsOptions {
   transport: ApiTransport;
   timers: Timers;
   namespace: string;
-  /** Returns the `schemaVersion` of the resource's `DefinitionGuard`. Rounds pause while it is null. */
+  /**
+   * Returns the `schemaVersion` of the resource's `DefinitionGuard`. Reconciliation pauses while it is null.
+   */
   schemaVersion?: (resource: Resource, listedAt: number) => number | null;
   warn: (message: string, fields: Record<string, string>) => void;
 }
@@ -77,7 +79,7 @@ export class ObjectRounds<Kind extends Resource> {
     const isReady = [...this.watches]
       .map(([kind, watch]) => watch.isListedUnder((listedAt) => schemaVersion(kind, listedAt)))
       .every(Boolean);
-    // One from before a stop may still be under way.
+    // A reconciliation that started before `stop` may still be in progress.
     if (!isReady || this.isLooking) return;
     this.isLooking = true;
     try {

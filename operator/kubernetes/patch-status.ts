@@ -1,4 +1,4 @@
-/** The status of an object, which nobody but the operator writes. */
+/** Patches the status subresource of an object. Only the operator writes these statuses. */
 import type { ApiReply, ApiTransport } from './api/api-transport.js';
 import { objectPath } from './api/resource-paths.js';
 import type { Resource } from './api/resource-paths.js';
@@ -6,11 +6,11 @@ import { fieldManager } from './field-owner.js';
 
 export interface StatusPatch {
   status: object;
-  /** With a version, it is refused where the object has another by now. */
+  /** Include `resourceVersion` to make the patch conditional on that version. */
   metadata?: object;
 }
 
-/** What `body` does not name stays as it is. */
+/** Sends a JSON merge patch to the status. Fields that `body` omits are unchanged. */
 export function patchStatus(
   { transport, namespace }: { transport: ApiTransport; namespace: string },
   resource: Resource,

@@ -1,19 +1,19 @@
 /**
- * Settings of the operator that count on Kubernetes only, and the contract with those who deploy it.
+ * The operator's Kubernetes-only settings, and the requirements for deploying it.
  *
- * The operator's container:
- *   command                node dist/operator/main.js, in the folder in which dist/ lies
+ * Operator container:
+ *   command                node dist/operator/main.js, in the directory that contains dist/
  *   KVORUM_MODE            kubernetes
- *   KVORUM_CLUSTER         name of the KvorumCluster that it serves; the release's name
+ *   KVORUM_CLUSTER         name of the KvorumCluster to manage; the Helm release name
  *   KVORUM_NAMESPACE       fieldRef metadata.namespace
- *   KVORUM_POD_NAME        fieldRef metadata.name: who it is in the Lease
- *   KVORUM_WORKER_IMAGE    image of the workers where spec.image says nothing; the operator's own
- *   KVORUM_HOST            :: (all addresses, of IPv4 too)
- *   KVORUM_PORT            8080: probes, /metrics, /v1/status, /v1/ring; on both replicas, active or not
+ *   KVORUM_POD_NAME        fieldRef metadata.name: the holder identity in the Lease
+ *   KVORUM_WORKER_IMAGE    default for spec.image; the operator's own image
+ *   KVORUM_HOST            :: (all addresses, including IPv4)
+ *   KVORUM_PORT            8080: probes, /metrics, /v1/status, /v1/ring; on active and standby replicas
  *   KVORUM_LOG_FORMAT      json
- * The root file system may be read-only; nothing is written.
+ * The root file system may be read-only; the operator writes no files.
  *
- * Its rights, in its own namespace:
+ * Main RBAC permissions in its namespace (charts/kvorum/templates/operator-role.yaml has the full list):
  *   kvorum.dev                kvorumclusters                      get list watch
  *   kvorum.dev                kvorumclusters/status               patch
  *   kvorum.dev                kvorumaccesses                      get list watch
@@ -27,28 +27,28 @@
  *   policy                    poddisruptionbudgets                get create patch
  *   coordination.k8s.io       leases                              get create update
  *   events.k8s.io             events                              list create
- *   ''                        secrets                             create, and get of <name>-cluster-key
- *   ''                        secrets                             get update of <name>-tls and its -authority
- *   cert-manager.io           certificates                        get create patch, if an issuer is named
- * and, in the whole cluster, what it can do without (it says so once in its log and goes on):
+ *   ''                        secrets                             create; get on <name>-cluster-key
+ *   ''                        secrets                             get update on <name>-tls[-authority]
+ *   cert-manager.io           certificates                        get create patch, if an issuer is set
+ * Optional cluster-wide permissions (without one, the operator logs a warning once and continues):
  *   ''                        nodes                               get list watch
- *   apiextensions.k8s.io      customresourcedefinitions           get list watch create patch of its five
- *   /openid/v1/jwks, /.well-known/openid-configuration            get, which each ServiceAccount usually may
+ *   apiextensions.k8s.io      customresourcedefinitions           get list watch create patch on its CRDs
+ *   /openid/v1/jwks, /.well-known/openid-configuration            get; usually granted to ServiceAccounts
  *
- * A worker's container, as the operator makes it (ports: clients 8080 named http, peers 7400 named peer,
- * probes and metrics 8082 named ops):
- *   command           node, with `workerNodeOptions`, dist/node/main.js
+ * Worker container, as created by the operator (ports: `http` 8080 for clients, `peer` 7400 for peers, `ops`
+ * 8082 for probes and metrics):
+ *   command                node, with `workerNodeOptions`, dist/node/main.js
  *   KVORUM_ID              fieldRef metadata.name
- *   KVORUM_CLUSTER_ID      <namespace>/<name of the KvorumCluster>: the same after a new installation
+ *   KVORUM_CLUSTER_ID      <namespace>/<name of the KvorumCluster>: stable across reinstallations
  *   KVORUM_DATA_DIR        /data (the volume)
- *   KVORUM_HOST            :: (all addresses, of IPv4 too)
+ *   KVORUM_HOST            :: (all addresses, including IPv4)
  *   KVORUM_PORT            8080
  *   KVORUM_PEER_PORT       7400
  *   KVORUM_OPS_PORT        8082
  *   KVORUM_LOG_FORMAT      json
  *   KVORUM_LINGER          5s
- *   KVORUM_WAIT_FOR_ACCESS true: the operator says who may do what
- *   KVORUM_HEARTBEAT, KVORUM_SUSPICION, KVORUM_COPIES_MAX, KVORUM_COPY_BYTES_PER_SECOND_MAX: as its spec says
+ *   KVORUM_WAIT_FOR_ACCESS true: the operator supplies the access policy
+ *   KVORUM_HEARTBEAT, KVORUM_SUSPICION, KVORUM_COPIES_MAX, KVORUM_COPY_BYTES_PER_SECOND_MAX: from the spec
  */
 import { duration, text } from '../../platform/configuration/setting.js';
 
@@ -105,7 +105,10 @@ export const kubernetesSettings = {
   }),
 };
 
-/** Who cannot renew a Lease before it runs out gives it up at once, again and again. */
+/**
+ * Validates the Lease timing. If the Lease is too short to be renewed in time, its holder keeps stepping
+ * down.
+ */
 export function leaseProblems(values: { leaseDurationMs: number; leaseRetryMs: number }): string[] {
   if (values.leaseDurationMs >= 3 * values.leaseRetryMs) return [];
   return ['--lease-duration must be at least three times --lease-retry'];

@@ -1,10 +1,11 @@
 /**
- * Tells at once when another process on the network has ended: a connection to it stands open with nothing
- * said on it; when that breaks, the next one is refused if nobody listens there any more. Silence proves
- * nothing, nor does a refusal where no connection was ever taken: something between may refuse them all.
+ * Detects promptly that a remote process has exited. It keeps an idle TCP connection to the process and
+ * reconnects when that closes. A refused reconnection means that the process no longer listens. A timeout is
+ * not evidence of an exit. Neither is a refusal if no connection ever succeeded, because a firewall may be
+ * refusing all of them.
  *
- *   waiting --> connecting --> open --(it breaks)--> connecting again --(refused)--> ended
- *      ^____________|___________________________________|  anything else
+ *   waiting --> connecting --> open --(closed)--> reconnecting --(refused)--> exited
+ *      ^____________|________________________________|  any other result
  */
 import { connect } from 'node:net';
 import type { Socket } from 'node:net';
@@ -13,7 +14,9 @@ import type { Address } from '../ports.js';
 const retryMs = 1_000;
 const connectTimeoutMs = 1_000;
 
-/** Calls `ended` once at most. Answers the function that ends the watch. */
+/**
+ * Calls `ended` at most once, when the process at `address` exits. Returns a function that stops watching.
+ */
 export function watchProcess(address: Address, ended: () => void): () => void {
   let socket: Socket | null = null;
   let timer: NodeJS.Timeout | null = null;
@@ -34,13 +37,14 @@ export function watchProcess(address: Address, ended: () => void): () => void {
       wasOpen = true;
       openedAt = performance.now();
       tried.setTimeout(0);
-      // What it says, if anything, is of no interest; unread it would hide the end.
+      // Discard incoming data: unread data would prevent the close from being detected.
       tried.resume();
     });
     tried.on('error', (error: NodeJS.ErrnoException) => (code = error.code));
     tried.on('close', () => {
       if (isOver) return;
-      // At once, but not again and again: something between may take every connection and end it.
+      // Reconnect immediately only after a long-lived connection: a proxy may accept and close every
+      // connection.
       if (openedAt !== null && performance.now() - openedAt >= retryMs) return dial();
       if (wasOpen && code === 'ECONNREFUSED') {
         stop();

@@ -1,4 +1,6 @@
-/** Reads a small JSON document at an address that somebody else has named: soon, or not at all. */
+/**
+ * Fetches a small JSON document from an untrusted HTTPS URL, with a timeout, a size limit and no redirects.
+ */
 const timeoutMs = 5_000;
 const bytesMax = 256 * 1024;
 

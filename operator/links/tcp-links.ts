@@ -1,6 +1,6 @@
 /**
- * Streams from the controller to the workers' peer ports. A worker that this controller cannot reach is
- * reached through another one, which passes encoded messages on as they are.
+ * Manages the controller's connections to the workers' peer ports. Messages for a worker that the controller
+ * cannot reach directly are relayed by another worker, which forwards them without decoding them.
  */
 import {
   controlRequestCodec,
@@ -61,11 +61,11 @@ export class TcpLinks implements Links {
   probe(worker: WorkerId, timeoutMs: number, done: (outcome: ProbeOutcome) => void): void {
     const address = this.dialers.get(worker)?.address;
     if (address !== undefined) probeStream(address, worker, { ...this.options, timeoutMs }, done);
-    // Nobody knows where it is: that proves nothing.
+    // An unknown address is no evidence that the worker is down.
     else setImmediate(done, 'silent');
   }
 
-  /** The worker's process, while it is connected. */
+  /** Returns the worker's process ID, or null if it is not connected. */
   pidOf(worker: WorkerId): number | null {
     return this.streams.get(worker)?.pid ?? null;
   }
@@ -109,7 +109,7 @@ export class TcpLinks implements Links {
       report = decode(workerReportCodec, payload);
     } catch (error) {
       if (!(error instanceof WireError)) throw error;
-      // The one that passed it on did not look into it: its own stream is fine.
+      // The relaying worker did not decode the payload, so its own connection is not at fault.
       this.options.logger.warn('relayed report cannot be read', { via, worker, reason: error.message });
       return;
     }

@@ -1,13 +1,13 @@
 /**
- * What happened of late, in a file: so that a controller which was started anew can still tell it. Nothing
- * depends on it, so one that cannot be read or written is no trouble.
+ * Persists recent cluster events in a file, so that they survive a controller restart. This is best effort:
+ * read and write errors are ignored.
  */
 import { readFileSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
 import { pastEventsOf } from '../events/event-log.js';
 import type { PastEvent } from '../events/event-log.js';
 
-/** What comes together is written together. */
+/** Delay before a write, which coalesces bursts of events. */
 const pauseMs = 500;
 
 export class EventFile {

@@ -1,8 +1,9 @@
 /**
- * The ring document in a file. Compare-and-swap under a lock that all controllers on this file share; a new
- * state becomes true by an atomic rename and is durable before anyone is told of it.
+ * A `RingStore` that persists the ring in a file. Compare-and-swap runs under a file lock shared by all
+ * controllers that use the file. An update takes effect by an atomic rename, and is durable before it is
+ * acknowledged.
  *
- *   lock ▶ read, compare the revision ▶ write beside, fsync ▶ rename ▶ fsync the folder ▶ unlock
+ *   lock ▶ read, compare the revision ▶ write a temporary file, fsync ▶ rename ▶ fsync the directory ▶ unlock
  */
 import { open, readFile, rename } from 'node:fs/promises';
 import path from 'node:path';
@@ -25,14 +26,14 @@ interface Stored {
 
 export class LocalRingStore implements RingStore {
   private readonly lockFile: string;
-  /** Read again and again, and mostly as it was read or written last: nobody has to look at it anew then. */
+  /** The last text read or written, with its parsed form. An unchanged file is not parsed again. */
   private parsed: { text: string; stored: Stored } | null = null;
-  /** One after the other: calls of one process are never at the file together. */
+  /** Tail of the promise chain that serializes this process's operations on the file. */
   private last: Promise<unknown> = Promise.resolve();
 
   constructor(
     private readonly file: string,
-    /** How long to wait for another controller's swap. */
+    /** Maximum time to wait for the lock, in milliseconds. */
     private readonly lockWaitMs: number,
   ) {
     this.lockFile = `${file}.lock`;
@@ -62,7 +63,7 @@ export class LocalRingStore implements RingStore {
       }
     });
     this.last = outcome;
-    // Outside the chain: what goes wrong in the receiver is not this store's to catch.
+    // Call `done` outside the promise chain, so that its exceptions are not caught here.
     void outcome.then((result) => setImmediate(done, result));
   }
 
@@ -85,8 +86,8 @@ export class LocalRingStore implements RingStore {
   private async loadLocked(): Promise<LoadOutcome> {
     const stored = await this.read();
     if (stored === null) return { status: 'absent' };
-    // The one who renamed the file may have died before the folder was on disk; nobody may act on what could
-    // vanish.
+    // The previous writer may have crashed between the rename and the directory fsync. Sync first, so that
+    // the controller never acts on a ring that could be lost.
     await this.syncFolder();
     return { status: 'loaded', ...stored };
   }
@@ -114,7 +115,7 @@ export class LocalRingStore implements RingStore {
     return { status: 'swapped', revision };
   }
 
-  /** Null if there is no file. Throws on any other trouble. */
+  /** Reads the ring file. Returns null if it does not exist, and throws on any other error. */
   private async read(): Promise<Stored | null> {
     let text: string;
     try {
@@ -150,14 +151,18 @@ function formatStored(revision: Revision, record: RingRecord, notes: RingNotes):
 }
 
 /**
- * Of the content, whatever the layout: a person may look at the file through a formatter, a flipped bit
- * shows.
+ * Returns the CRC-32 of canonically formatted content, which detects corruption but tolerates reformatting of
+ * the file.
  */
 function checksumOf(formatted: string): number {
   return crc32(new TextEncoder().encode(formatted));
 }
 
-/** Throws RingJsonError. */
+/**
+ * Parses and verifies the ring file.
+ *
+ * @throws RingJsonError if it is malformed or the ring's checksum does not match.
+ */
 function parseStored(text: string): Stored {
   let document: unknown;
   try {
@@ -170,7 +175,8 @@ function parseStored(text: string): Stored {
   if (typeof revision !== 'string' || revision === '') throw new RingJsonError('it has no revision');
   const record = ringOf(ring);
   if (checksum !== checksumOf(formatRing(record))) throw new RingJsonError('its checksum differs');
-  // Damaged ones could take a healthy store's vote; without any, all is asked of the workers again.
+  // Discard corrupt metadata, which could make a healthy replica ineligible to vote. Without metadata, the
+  // controller queries the workers again.
   const areSound = notesChecksum === checksumOf(JSON.stringify(notes));
   return { revision, record, notes: areSound ? ringNotesOf(notes) : null };
 }

@@ -1,59 +1,64 @@
-/** How backups went, and whether the next one is late: for metrics and for whoever shows the state of it. */
+/** Tracks the results of backups and whether the next one is overdue, for metrics and the status. */
 import type { BackupProgress } from '../../core/backup/backup-run.js';
 import type { BackupSummary } from '../../core/backup/backup-message.js';
 
-/** Of the time between two: what a backup may take, and a little more. */
+/** A backup is overdue after this multiple of the schedule's interval, which allows time for it to run. */
 const lateShare = 1.1;
 const testGraceMs = 86_400_000;
 
 export class BackupMeasurements {
-  /** Somebody has said where backups go. */
+  /** Whether a backup target is configured. */
   hasTarget = false;
-  /** It was looked which ones there are. */
+  /** Whether the target's backups have been listed. */
   isKnown = false;
-  /** Why nobody can tell; '' if nothing is in the way. */
+  /** Why the target's backups cannot be listed; '' if they can. */
   lookFailure = '';
-  /** Since this process began, by how they ended. */
+  /** Number of finished backups since this process started, by result. */
   readonly ended = { good: 0, partial: 0, failed: 0 };
-  /** Why the last backup to the configured target failed or is partial; '' if it is good. */
+  /** Why the last backup to the configured target failed or is partial; '' if it succeeded. */
   failure = '';
-  /** The target had a good backup, and now has none. */
+  /** Whether the target had a successful backup and now has none. */
   areLost = false;
   private target = '';
   private lastGoodEndedAtMs = 0;
-  /** The instant that the newest good one shows; 0 while none is known. */
+  /** Recovery point of the latest successful backup; 0 if none is known. */
   lastGoodMs = 0;
-  /** Of that one. */
+  /** Size of the latest successful backup. */
   lastGoodBytes = 0;
-  /** Between two by the schedule; 0 without one. */
+  /** Interval between scheduled backups; 0 without a schedule. */
   private everyMs = 0;
   private scheduledAtMs = 0;
-  /** When one was restored last to try it; 0 while none is known. */
+  /** Time of the last successful test restore; 0 if none is known. */
   lastTestMs = 0;
-  /** Between two such tests; 0 if there are to be none. */
+  /** Interval between test restores; 0 if they are disabled. */
   private testEveryMs = 0;
   private testSinceMs = 0;
 
-  /** There is a schedule, or none any more. `sinceMs`: since when. */
+  /** Records the schedule's interval (0 for no schedule) and the time at which the schedule took effect. */
   scheduled(everyMs: number, sinceMs: number): void {
     this.everyMs = Number.isFinite(everyMs) ? everyMs : 0;
     this.scheduledAtMs = sinceMs;
   }
 
-  /** Whether backups can be restored is tried. `sinceMs`: the last test, or when there was to be a first. */
+  /**
+   * Records the test restore schedule. `sinceMs` is the last success or, if later, the schedule's creation
+   * time.
+   */
   tested({ everyMs, sinceMs, lastMs }: { everyMs: number; sinceMs: number; lastMs: number }): void {
     this.testEveryMs = everyMs;
     this.testSinceMs = sinceMs;
     this.lastTestMs = lastMs;
   }
 
-  /** By how much the next test that succeeds is late, a day after it was due; 0 if it is not. */
+  /**
+   * Returns how long a successful test restore is overdue beyond a one-day grace period, or 0 if it is not.
+   */
   testLateMs(wallMs: number): number {
     if (this.testEveryMs === 0) return 0;
     return Math.max(0, wallMs - this.testSinceMs - this.testEveryMs - testGraceMs);
   }
 
-  /** Discards what is known about the previous target if `target` is a different one. */
+  /** Discards the state of the previous target if `target` is a different one. */
   useTarget(target: string): void {
     if (target === this.target) return;
     this.target = target;
@@ -83,7 +88,7 @@ export class BackupMeasurements {
   }
 
   /**
-   * Records the backups found in the target, which replace what was known before.
+   * Records the backups found in the target, which replace the previous state.
    *
    * @param startedAtMs - When the listing started. It may lack a backup that completed later.
    */
@@ -102,13 +107,13 @@ export class BackupMeasurements {
     this.lastGoodBytes = bytes;
   }
 
-  /** By when there should be another good one; null without a schedule. */
+  /** Returns the time by which the next successful backup is expected, or null without a schedule. */
   dueMs(): number | null {
     if (this.everyMs === 0) return null;
     return Math.max(this.lastGoodMs, this.scheduledAtMs) + lateShare * this.everyMs;
   }
 
-  /** By how much the next good one is late; 0 if it is not. */
+  /** Returns how long the next successful backup is overdue, or 0 if it is not. */
   lateMs(wallMs: number): number {
     return Math.max(0, wallMs - (this.dueMs() ?? wallMs));
   }

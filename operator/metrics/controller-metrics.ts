@@ -1,7 +1,7 @@
 /**
- * Everything that the controller measures: `kvorum_cluster_*` is the cluster as it sees it,
- * `kvorum_controller_*` is itself. Of several operators the one that leads sees a cluster; the others say 0.
- * `docs/monitoring.md` is generated from this list.
+ * Declarations of the controller's metrics. `kvorum_cluster_*` describes the cluster as the controller sees
+ * it, and `kvorum_controller_*` describes the controller itself. Standby operators report 0 for the cluster
+ * metrics. `docs/monitoring.md` is generated from these declarations.
  */
 import { orderKinds } from '../../core/control/workers/control-measurements.js';
 import { durationBuckets, latencyBuckets } from '../../core/distribution.js';
@@ -200,6 +200,7 @@ export const controllerMetrics = {
   ),
 };
 
+/** All metrics that a controller process exports. */
 export const controllerDeclarations = [
   clusterMetrics,
   backupMetrics,

@@ -1,4 +1,4 @@
-/** The controller's view of the cluster, and the controller itself, as series. */
+/** Registers the metrics collectors for the controller and for its view of the cluster. */
 import { statusOf } from '../../core/control/status/cluster-status.js';
 import type { ClusterStatus, WorkerStatus } from '../../core/control/status/cluster-status.js';
 import { orderKinds } from '../../core/control/workers/control-measurements.js';
@@ -11,11 +11,11 @@ import { backupMetrics, clusterMetrics, controllerMetrics } from './controller-m
 import type { OperatorMeasurements } from './operator-measurements.js';
 
 export interface ShownController {
-  /** Null while another one leads. */
+  /** Returns the controller's state, or null on a standby operator. */
   controllerView: () => ControllerView | null;
   isLeader: () => boolean;
   measurements: OperatorMeasurements;
-  /** Monotonic milliseconds. */
+  /** Returns the monotonic time in milliseconds. */
   now: () => number;
 }
 
@@ -27,9 +27,9 @@ interface Seen {
   halted: boolean;
 }
 
-/** All series of one scrape come from one look. */
+/** How long a sample of the cluster state is cached, so that all series in one scrape are consistent. */
 const freshForMs = 1_000;
-/** The pace of repairs is told from looks this far apart, whether or not somebody asks. */
+/** Interval at which the repair rate is sampled, independently of scrapes. */
 const paceEveryMs = 5_000;
 const noRepairs: Repairs = { missing: 0, misplaced: 0, joining: 0, corrupt: 0 };
 

@@ -4,11 +4,11 @@
 export const objectiveGraceMs = 15_000;
 
 export class LogMeasurements {
-  /** Time of the newest mark; 0 if none is known. It is restorable only if there is a base backup. */
+  /** Time of the latest archived consistent cut; 0 if none is known. Restoring it requires a base backup. */
   markedMs = 0;
   /** Start of the current recovery window; 0 if the log has no known base backup. */
   fromMs = 0;
-  /** The latest time that can be restored, from the log or from a backup alone; 0 if none is known. */
+  /** The latest time that can be restored, from the log archive or from a full backup; 0 if none is known. */
   latestPointMs = 0;
   /** The recovery point objective; 0 if this controller does not archive the log. */
   objectiveMs = 0;
@@ -44,7 +44,8 @@ export class LogMeasurements {
 
   /**
    * Returns the age of the latest restore point, or 0 if the log is not archived. Without a known restore
-   * point, returns a lower bound: the time since the newest mark or the start of archiving, if longer.
+   * point, returns a lower bound: the time since the latest consistent cut or the start of archiving, if
+   * longer.
    */
   lagMs(wallMs: number): number {
     if (this.wantedSinceMs === 0) return 0;

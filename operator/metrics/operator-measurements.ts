@@ -1,6 +1,6 @@
 /**
- * What the program around the controller counts for people to look at: the ring document, the API server, the
- * passes over its objects, who leads.
+ * Stats of the process that hosts the controller: ring writes, API server requests, reconciliations and
+ * leader changes.
  */
 import { ControlMeasurements } from '../../core/control/workers/control-measurements.js';
 import { Distribution, latencyBuckets } from '../../core/distribution.js';
@@ -20,7 +20,7 @@ export class OperatorMeasurements {
   readonly ringWrite = new Distribution(latencyBuckets);
   readonly reconciles: Record<ReconcileResult, number> = { done: 0, later: 0, failed: 0 };
   readonly reconcile = new Distribution(latencyBuckets);
-  /** By method and result. */
+  /** Request counts, by method and result. */
   readonly apiRequests = new Map<string, { method: string; result: string; count: number }>();
   readonly apiRequest = new Distribution(latencyBuckets);
   watchEnds = 0;

@@ -1,4 +1,4 @@
-/** Asks a worker over its interface for clients what it did of late. */
+/** Fetches a worker's recent activity from its `/v1/activity` endpoint. */
 import { askProcess } from '../../platform/http/ask-process.js';
 import type { ClusterKeys } from '../../platform/stream/cluster-keys.js';
 import type { AskWorker } from './worker-activities.js';

@@ -1,4 +1,4 @@
-/** The live page put together: the log of events, the feed of snapshots, and who looks at it. */
+/** The backend of the status page. Combines the event log, the snapshot feed and the connected viewers. */
 import { statusOf } from '../../core/control/status/cluster-status.js';
 import { EventLog } from '../events/event-log.js';
 import type { PastEvent } from '../events/event-log.js';
@@ -11,12 +11,12 @@ import { WorkerActivities } from './worker-activities.js';
 import type { AskWorker } from './worker-activities.js';
 
 export interface LivePageOptions {
-  /** Differs between two processes. */
+  /** Unique per process. */
   streamId: string;
   source: Omit<SnapshotSource, 'events'>;
   askWorker: AskWorker;
   timers: Timers;
-  /** Told of all events after each new one. */
+  /** Called with all events after each change, to persist them. */
   keep?: (events: readonly PastEvent[]) => void;
 }
 
@@ -47,17 +47,17 @@ export class LivePage {
     this.viewers = new Viewers({ feed: this.feed, timers });
   }
 
-  /** An event for its log. */
+  /** Adds an event to the event log. */
   readonly tell: TellEvent = (type, reason, text) => this.events.add(type, reason, text);
 
-  /** What an earlier controller told. */
+  /** Merges the events of a previous controller into the event log. */
   recall(events: readonly PastEvent[]): void {
     this.events.recall(events);
   }
 
   /**
-   * Workers forget their last minutes when they end, which is when somebody wants to see them. So they are
-   * asked once a minute also while nobody looks.
+   * Polls the workers' activity once a minute even without viewers. A worker loses its recent activity when
+   * it exits, which is when that data is needed most.
    */
   rememberWorkers(): this {
     const { timers, source } = this.options;

@@ -1,4 +1,4 @@
-/** The live page over HTTP: its files, and the stream that keeps it up to date. It is read-only. */
+/** Read-only HTTP routes of the status page: its static files and the event stream that updates it. */
 import express from 'express';
 import type { Response, Router } from 'express';
 import { pageFields, servePage } from '../../platform/http/page-routes.js';
@@ -6,12 +6,13 @@ import type { Viewers } from './viewers.js';
 
 export const streamPath = '/page/stream';
 
-/** Its files. */
+/** Location of the status page's static files. */
 export const livePage = { path: '/', folder: 'page/', style: 'live.css', firstModule: 'page/live/main.js' };
+/** Matches the URL paths that belong to the status page. */
 export const livePagePaths = /^\/(page\/.*)?$/;
 const idLengthMax = 100;
 
-/** `refuse` answers that there are too many viewers. */
+/** Returns the router of the status page. `refuse` sends the response when there are too many viewers. */
 export function pageRoutes(viewers: Viewers, refuse: (response: Response) => void): Router {
   const router = express.Router();
   router.get(streamPath, (request, response) => {

@@ -1,8 +1,8 @@
 /**
- * Makes the snapshots for the live page while somebody looks, and only then: the newest one, and the changes
- * that led to it, for viewers that come back. Costs nothing while nobody looks.
+ * Produces cluster snapshots for the status page, only while it has viewers. It keeps the latest snapshot and
+ * the recent changes, so that a viewer can resume after reconnecting. Without viewers it does no work.
  *
- *   asleep --(first viewer)--> awake --(last viewer gone, and nobody came back for a while)--> asleep
+ *   asleep --(first viewer)--> awake --(no viewers for `lingerMs`)--> asleep
  */
 import { noPartitions } from '../../core/control/status/cluster-status.js';
 import { snapshotOf } from '../../core/control/status/snapshot-of.js';
@@ -15,22 +15,24 @@ import { ProgressEstimate } from '../../core/snapshot/progress-estimate.js';
 import type { Timers } from '../ports.js';
 import type { WorkerActivities } from './worker-activities.js';
 
-/** What the controller around it knows. */
+/** The controller state from which snapshots are built. */
 export interface SnapshotSource {
-  /** Who says so. */
+  /** ID of this controller or operator. */
   controller: string;
   suspicionMs: number;
-  /** Null while another operator is the active one, or no cluster is there yet. */
+  /**
+   * Returns the controller's state, or null if another operator is active or the cluster does not exist yet.
+   */
   controllerView: () => ControllerView | null;
-  /** The active operator; '' if that is not known. */
+  /** Returns the name of the active operator, or '' if it is unknown. */
   active: () => string;
-  /** Oldest first. */
+  /** Returns the recent events, oldest first. */
   events: () => EventSnapshot[];
   backup?: () => BackupSnapshot;
 }
 
 export interface FeedOptions {
-  /** Differs between two processes: what one says cannot be continued by another. */
+  /** Unique per process, because a viewer cannot resume one process's stream from another process. */
   streamId: string;
   source: SnapshotSource;
   activities: WorkerActivities;
@@ -43,12 +45,12 @@ interface Change {
 }
 
 const snapshotMs = 250;
-/** Making snapshots takes at most this part of the process's time. */
+/** Maximum fraction of the process's time that is spent on building snapshots. */
 const shareMax = 1 / 20;
-/** After something happened. */
+/** Delay before the next snapshot after an event. */
 const promptMs = 40;
 const agesMs = 1_000;
-/** At least so often something is said, so that a viewer can tell silence from a broken connection. */
+/** Maximum interval between messages, so that a viewer can distinguish an idle stream from a broken one. */
 const beatMs = 4_000;
 const activitiesMs = 2_000;
 const lingerMs = 15_000;
@@ -73,7 +75,7 @@ export class SnapshotFeed {
 
   constructor(private readonly options: FeedOptions) {}
 
-  /** `changed` is called after each change. Answers the function that ends it. */
+  /** Subscribes `changed`, which is called after each snapshot. Returns a function that unsubscribes it. */
   watch(changed: () => void): () => void {
     this.cancelSleep?.();
     this.cancelSleep = null;
@@ -91,7 +93,7 @@ export class SnapshotFeed {
     return this.cancelTick !== null;
   }
 
-  /** Something happened: the next snapshot is made soon. */
+  /** Schedules the next snapshot early, unless the feed is asleep or snapshots are slow to build. */
   sendSoon(): void {
     const { timers } = this.options;
     if (this.cancelTick === null || this.nextAt - timers.now() <= promptMs) return;
@@ -99,7 +101,7 @@ export class SnapshotFeed {
     this.schedule(promptMs);
   }
 
-  /** Names the newest snapshot. */
+  /** ID of the latest snapshot. */
   get newest(): string {
     return this.idOf(this.revision);
   }
@@ -108,13 +110,15 @@ export class SnapshotFeed {
     return `${this.options.streamId}-${revision}`;
   }
 
-  /** The whole newest snapshot, as JSON. */
+  /** Returns the complete latest snapshot as JSON. */
   state(): string {
     this.stateText ??= JSON.stringify(this.snapshot);
     return this.stateText;
   }
 
-  /** The changes after the snapshot of that name; null if they are not known any more, or never were. */
+  /**
+   * Returns the changes since the snapshot `id`, or null if the ID is unknown or the changes were evicted.
+   */
   changesAfter(id: string): Change[] | null {
     const { streamId } = this.options;
     if (!id.startsWith(`${streamId}-`)) return null;
@@ -147,7 +151,7 @@ export class SnapshotFeed {
     this.cancelSleep = null;
     this.cancelTick?.();
     this.cancelTick = null;
-    // Whoever comes later starts with a whole snapshot: what lies between is not known.
+    // Changes are not tracked while asleep, so later viewers must start with a complete snapshot.
     this.changes = [];
     this.changesLength = 0;
     this.revision += 1;
@@ -200,7 +204,7 @@ export class SnapshotFeed {
     };
   }
 
-  /** They change all the time and are sent less often. */
+  /** Returns the heartbeat ages. They change constantly, so they are refreshed only every `agesMs`. */
   private agesOf({ ages }: ControlSnapshot, now: number): ClusterSnapshot['ages'] {
     const before = this.snapshot?.ages ?? [];
     if (now - this.agesAt < agesMs && before.length === ages.length) return before;
@@ -208,7 +212,7 @@ export class SnapshotFeed {
     return ages;
   }
 
-  /** What can be said without a controller. */
+  /** Returns a placeholder snapshot for a process that is not running a controller. */
   private blind(): ControlSnapshot {
     const { source } = this.options;
     const active = source.active();
@@ -242,7 +246,7 @@ export class SnapshotFeed {
   }
 }
 
-/** To two digits: an estimate that flickers helps nobody. */
+/** Rounds an estimate to two significant digits, so that the displayed value does not flicker. */
 function roughly(durationMs: number | null): number | null {
   return durationMs === null ? null : Number(durationMs.toPrecision(2));
 }

@@ -1,8 +1,8 @@
 /**
- * The viewers of the live page: one stream of server-sent events each. A viewer gets a whole snapshot first,
- * or what changed since the one that it names, and then every change. Bounded in every direction: so many
- * viewers, one message on its way to each, and one that takes nothing for a while is dropped: it comes back
- * by itself and continues.
+ * Streams server-sent events to the viewers of the status page. A viewer first receives a complete snapshot,
+ * or the changes since the snapshot ID that it supplied, and then every further change. The number of viewers
+ * is limited, and writes respect backpressure. A viewer that stops reading is disconnected; its browser
+ * reconnects automatically and resumes.
  */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Timers } from '../ports.js';
@@ -12,20 +12,20 @@ export interface ViewersOptions {
   feed: SnapshotFeed;
   timers: Pick<Timers, 'now'>;
   viewersMax?: number;
-  /** How long a viewer may take nothing. */
+  /** How long a viewer may fail to read before it is disconnected, in milliseconds. */
   stuckMs?: number;
 }
 
 interface Viewer {
   response: ServerResponse;
-  /** Names the last snapshot that it was sent; '' for none. */
+  /** ID of the last snapshot sent to the viewer; '' if none. */
   has: string;
   stuckSince: number | null;
 }
 
 export const viewersMaxDefault = 32;
 const stuckMsDefault = 10_000;
-/** After a broken connection a browser comes back after this. */
+/** Reconnection delay for browsers, sent as the stream's `retry` field. */
 const retryMs = 1_000;
 
 export class Viewers {
@@ -33,7 +33,7 @@ export class Viewers {
   private readonly viewersMax: number;
   private readonly stuckMs: number;
   private unwatch: (() => void) | null = null;
-  /** How many were dropped because they took nothing. */
+  /** Number of viewers that were disconnected because they stopped reading. */
   dropped = 0;
 
   constructor(private readonly options: ViewersOptions) {
@@ -45,7 +45,11 @@ export class Viewers {
     return this.viewers.size;
   }
 
-  /** False if there are too many already; nothing was answered then. `after`: the snapshot that it has. */
+  /**
+   * Starts streaming to a viewer. Returns false, without sending a response, if the viewer limit is reached.
+   *
+   * @param after - The ID of the snapshot that the viewer already has, or ''.
+   */
   admit(request: IncomingMessage, response: ServerResponse, after: string): boolean {
     if (this.viewers.size >= this.viewersMax) return false;
     response.writeHead(200, {
@@ -102,7 +106,7 @@ export class Viewers {
     }
     for (const { revision, text } of changes) {
       viewer.has = feed.idOf(revision);
-      // What is left goes out when this has been taken.
+      // On backpressure, the remaining changes are sent after the `drain` event.
       if (!response.write(message('change', viewer.has, text))) return;
     }
   }

@@ -1,7 +1,7 @@
 /**
- * What the workers tell of their last minutes and their disks, asked for again and again while somebody
- * looks at the live page, and rarely otherwise. What a worker told stays after it is gone, until it is too
- * old to be shown.
+ * Collects the workers' recent write latencies and disk usage for the status page. Workers are polled
+ * frequently while the page has viewers, and rarely otherwise. A worker's data is kept after it exits, until
+ * it falls outside the displayed time range.
  */
 import { bucketCount, mergedSlot, slotAt, slotMs, slotsMax } from '../../core/snapshot/latency-history.js';
 import type { SlotCounts } from '../../core/snapshot/latency-history.js';
@@ -9,7 +9,7 @@ import type { LatencySlot } from '../../core/snapshot/cluster-snapshot.js';
 import type { WorkerId } from '../../core/ring/ring-record.js';
 import type { Clock } from '../ports.js';
 
-/** One worker's answer; throws if there is none, or none that can be read. */
+/** Fetches a worker's activity since the time slot `since`. Rejects if there is no readable response. */
 export type AskWorker = (url: string, since: number) => Promise<unknown>;
 
 export interface Asked {
@@ -27,14 +27,14 @@ interface Told {
   newestSlot: number;
 }
 
-/** Requests at once. */
+/** Maximum number of concurrent requests. */
 const askingMax = 8;
-/** What a worker told longer ago is not shown as how it is now. */
+/** Age after which a worker's report is no longer shown as current. */
 const staleMs = 10_000;
 const runsMax = 4_096;
 
 export class WorkerActivities {
-  /** By worker and run: counts begin anew with each run. */
+  /** Counts by worker and boot. They restart from zero with each boot. */
   private readonly runs = new Map<string, Run>();
   private readonly told = new Map<WorkerId, Told>();
   private asking = false;
@@ -44,7 +44,7 @@ export class WorkerActivities {
     private readonly clock: Clock,
   ) {}
 
-  /** One round over all workers; none while another is under way. */
+  /** Polls all workers once. Does nothing if a poll is already in progress. */
   async refresh(workers: readonly Asked[]): Promise<void> {
     if (this.asking) return;
     this.asking = true;
@@ -62,7 +62,7 @@ export class WorkerActivities {
     }
   }
 
-  /** All workers together, oldest slot first. */
+  /** Returns the latency slots merged across all workers, oldest first. */
   slots(): LatencySlot[] {
     const bySlot = new Map<number, SlotCounts[]>();
     for (const { slots } of this.runs.values()) {
@@ -83,7 +83,7 @@ export class WorkerActivities {
     return this.fresh(worker)?.disk ?? null;
   }
 
-  /** Over the last seconds; null if it is not known. */
+  /** Returns the worker's write rate over the last two time slots, or null without a recent report. */
   writesPerSecond(worker: WorkerId): number | null {
     if (this.fresh(worker) === null) return null;
     const wall = this.clock.wall();
@@ -142,7 +142,7 @@ interface ParsedActivity {
   disk: Told['disk'];
 }
 
-/** Null if it is not what a worker of this release tells. */
+/** Parses a `/v1/activity` response. Returns null if it does not have the format of this release. */
 export function parseActivity(value: unknown): ParsedActivity | null {
   const { run, slotMs: length, slots, disk } = fieldsOf(value);
   if (typeof run !== 'string' || run.length > 128 || length !== slotMs) return null;

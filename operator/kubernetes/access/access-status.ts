@@ -1,4 +1,4 @@
-/** What a KvorumAccess, and its cluster, say of how far their rules have come. */
+/** Builds the statuses that report access policy propagation, for KvorumAccess and KvorumCluster objects. */
 import { epochsMax } from '../../../core/ring/epoch-values.js';
 import { issuersIn } from '../../../platform/access/access-rules.js';
 import type { AuthMode } from '../../../platform/access/auth-mode.js';
@@ -8,21 +8,22 @@ import { nameOf, uidOf } from '../api/api-objects.js';
 import type { HeldAccess } from '../controller-host.js';
 import { checkedStatus, fieldsOf, isFields, listOf } from '../objects/untrusted-fields.js';
 
+/** The status of a KvorumAccess. */
 export interface AccessStatus {
   observedGeneration: number;
-  /** Workers that go by it, of those that are there. */
+  /** Number of workers that enforce this object, out of those that are up, such as `2/3`. */
   enforcedBy: string;
   conditions: Required<Condition>[];
 }
 
-/** Of the KvorumCluster. */
+/** The `status.access` field of a KvorumCluster. */
 export interface ClusterAccessStatus {
   mode: AuthMode;
   version: number;
   hash: string;
   enforcedBy: string;
   message: string;
-  /** With their public keys: an operator that starts while they cannot be read goes on with them. */
+  /** Token issuers with their public keys. An operator uses these if it cannot fetch the keys at startup. */
   issuers?: readonly TokenIssuer[];
 }
 
@@ -45,17 +46,21 @@ function isIssuer(value: unknown): boolean {
   return typeof issuer === 'string' && listOf(audiences).every((audience) => typeof audience === 'string');
 }
 
-/** How many of them have a document of this version or a newer one. */
+/** Counts the workers whose access policy is at `version` or later. `isWhole` is true if all of them are. */
 export function enforcedBy(held: readonly HeldAccess[], version: number): { text: string; isWhole: boolean } {
   const count = held.filter(({ access }) => access !== null && access.version >= version).length;
   return { text: `${count}/${held.length}`, isWhole: count === held.length && count > 0 };
 }
 
-/** Since which version of the document each object is in it as it is now. */
+/** Tracks the first policy version that contains the current generation of each KvorumAccess. */
 export class ObjectVersions {
   private readonly known = new Map<string, { generation: number; version: number }>();
 
-  /** `version`: of the document that was just made from the objects. */
+  /**
+   * Returns the first policy version that contains this generation of `object`.
+   *
+   * @param version - The version of the policy that was just compiled from the objects.
+   */
   of(object: ApiObject, version: number): number {
     const generation = object.metadata?.generation ?? 0;
     const before = this.known.get(uidOf(object));
@@ -72,12 +77,13 @@ export class ObjectVersions {
 
 export interface AccessFacts {
   mode: AuthMode;
-  /** Why it allows nothing; '' if it can be read. */
+  /** Why the object was rejected and grants nothing; '' if it is valid. */
   fault: string;
   enforced: { text: string; isWhole: boolean };
   wallMs: number;
 }
 
+/** Builds the status of a KvorumAccess, preserving `lastTransitionTime` if its readiness is unchanged. */
 export function accessStatus(object: ApiObject, facts: AccessFacts): AccessStatus {
   const observedGeneration = object.metadata?.generation ?? 0;
   const { status, reason, message } = readinessOf(nameOf(object), facts);

@@ -1,12 +1,12 @@
 /**
- * Who may do what in the cluster, from its objects to its workers. It goes round by itself, apart from the
- * passes over all other objects, since whoever takes a right away waits for nothing else.
+ * Reconciles the access policy: compiles the KvorumAccess objects and distributes the result to workers. It
+ * runs in its own loop, separate from the other reconcilers, so that they never delay a revocation.
  *
- *   objects, public keys --> one document --> its version, in the status of the KvorumCluster --> workers
+ *   objects, public keys --> policy --> its version, in the KvorumCluster status --> workers
  *
- * The version is written by compare-and-swap before anybody is told: two operators never call different
- * documents the same. It is above all that workers have, so that a cluster that was made anew over old
- * volumes is heard.
+ * The version is written by compare-and-swap before the policy is published, so two operators never assign
+ * the same version to different policies. It is higher than any version that the workers have, so that they
+ * accept the policy of a cluster that was recreated on existing volumes.
  *
  * While an outdated CRD prevents status writes, the version is chosen without compare-and-swap, so that
  * revocations still take effect. If two operators then choose the same version, the active one increases it.
@@ -67,7 +67,7 @@ export class ClusterAccess {
   private cancelTimer: (() => void) | null = null;
   private readonly keys: IssuerKeys;
   private readonly versions = new ObjectVersions();
-  /** The newest that this operator has written; the watch may show it later. */
+  /** The latest version that this operator wrote. The watch cache may lag behind it. */
   private written: Version = { uid: '', version: 0, hash: '' };
 
   constructor(private readonly options: ClusterAccessOptions) {
@@ -121,7 +121,9 @@ export class ClusterAccess {
     return this.isChanged;
   }
 
-  /** Answers whether everything went through. */
+  /**
+   * Compiles and publishes the policy and updates the statuses. Returns false if it should be retried soon.
+   */
   private async bringOut(): Promise<boolean> {
     const { source, watches, cluster: name, host, schemaVersion } = this.options;
     const cluster = source.current();
@@ -160,7 +162,10 @@ export class ClusterAccess {
     return this.isActive;
   }
 
-  /** Null if the version could not be written: the view is old, or there is no answer. */
+  /**
+   * Assigns a version to the policy, persisting a new one if needed. Returns null if the write fails because
+   * the cached object is stale or the API server does not respond.
+   */
   private async numbered(
     cluster: SourcedCluster,
     mode: AuthMode,
@@ -193,7 +198,10 @@ export class ClusterAccess {
       : { uid, version, hash };
   }
 
-  /** Workers go by what they have; new ones let nobody in until there is something. */
+  /**
+   * Reports in the status that the KvorumAccess objects cannot be listed. Meanwhile, workers keep their
+   * current policy, and new workers reject all clients.
+   */
   private async tellWaiting(cluster: SourcedCluster): Promise<boolean> {
     const { problem } = this.options.watches.accesses;
     const message = `KvorumAccess objects cannot be listed: ${problem}`;
@@ -211,7 +219,7 @@ export class ClusterAccess {
     const { text } = enforcedBy(this.options.host.heldAccess(), version);
     const access = { mode, version, hash, enforcedBy: text, message };
     const { issuers: _issuers, ...before } = statusOf(cluster);
-    // Where everybody may do everything nobody asks how far that has come.
+    // Propagation is not reported while authentication is disabled.
     if (mode === 'open' || sameStatus(access, before)) return true;
     // The issuers are missing if the version was chosen while status writes were suspended.
     return this.writeAccess(cluster, before.hash === hash ? access : { ...access, issuers });

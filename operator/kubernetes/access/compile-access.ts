@@ -1,6 +1,6 @@
 /**
- * From all KvorumAccess objects of a cluster to the one document that its workers go by. An object that
- * cannot be read allows nothing, and the others go on.
+ * Compiles the KvorumAccess objects of a cluster into the access policy that its workers enforce. An invalid
+ * object grants nothing and does not affect the others.
  */
 import { accessBytesMax } from '../../../core/protocol/access-copy.js';
 import { AccessDocumentError, grantOf } from '../../../platform/access/access-document.js';
@@ -14,21 +14,24 @@ import { isTerminating, nameOf } from '../api/api-objects.js';
 import type { ClientEntry } from '../objects/cluster-spec.js';
 
 const rejectedNamesMax = 3;
-/** Reserved in the document for the text that names rejected resources. A name has at most 253 bytes. */
+/**
+ * Bytes reserved in the policy for the message that lists rejected resources. A name has at most 253 bytes.
+ */
 const rejectedBytesMax = 1_024;
 
 export interface ReadAccess {
   grants: Grant[];
-  /** By name: why an object allows nothing. */
+  /** The reason for each rejected object, by name. */
   refused: Map<string, string>;
 }
 
-/** Others may belong to another cluster of the namespace. */
+/** Whether `object` belongs to `cluster` and is not being deleted. A namespace may have several clusters. */
 export function isOf(cluster: string, object: ApiObject): boolean {
   const { spec } = object as { spec?: { cluster?: unknown } };
   return spec?.cluster === cluster && !isTerminating(object);
 }
 
+/** Parses KvorumAccess objects into grants, and collects the errors of invalid ones. */
 export function readAccess(objects: readonly ApiObject[]): ReadAccess {
   const read: ReadAccess = { grants: [], refused: new Map() };
   for (const object of objects) {
@@ -42,17 +45,21 @@ export function readAccess(objects: readonly ApiObject[]): ReadAccess {
   return read;
 }
 
+/** Returns the OIDC subjects of all grants. */
 export function claimsIn(grants: readonly Grant[]): OidcClaim[] {
   return grants.flatMap(({ subjects }) => subjects.flatMap((one) => ('oidc' in one ? [one.oidc] : [])));
 }
 
-/** What there is no room for is refused, in the order of the names. */
+/**
+ * Returns the serialized access policy. Grants are added in name order; those that would exceed the size
+ * limit are omitted and recorded in `refused`.
+ */
 export function compileAccess(
   { auth: mode, tls, audit }: ClientEntry & Pick<AccessRules, 'audit'>,
   { grants, refused }: ReadAccess,
   issuers: readonly TokenIssuer[],
 ): string {
-  // Nobody is asked, so nothing has to be known; and a change of it disturbs nobody.
+  // Without authentication, grants and issuers are irrelevant. Omitting them avoids needless policy updates.
   if (mode === 'open') return formatRules({ mode, grants: [], issuers: [], tls });
   const sorted = [...grants].sort((a, b) => (a.name < b.name ? -1 : 1));
   const fixedBytes = Buffer.byteLength(formatRules({ mode, audit, grants: [], issuers, tls }));

@@ -1,7 +1,7 @@
 /**
- * The public keys by which workers check tokens: those of the API server, for ServiceAccounts, and those of
- * issuers of OpenID Connect that a KvorumAccess names. They are read now and then, beside everything else: a
- * slow issuer keeps no right from being taken away.
+ * Fetches the public keys with which workers verify tokens: the API server's keys for ServiceAccounts, and
+ * the keys of each OpenID Connect issuer that a KvorumAccess references. Keys are refreshed periodically in
+ * the background, so that a slow issuer never delays a revocation.
  */
 import { isFields } from '../../../platform/access/document-fields.js';
 import { publicKeysIn } from '../../../platform/access/public-keys.js';
@@ -15,7 +15,7 @@ import type { ApiTransport } from '../api/api-transport.js';
 export interface IssuerKeysOptions {
   transport: ApiTransport;
   timers: Timers;
-  /** The JSON at an address outside the cluster. */
+  /** Fetches JSON from a URL outside the Kubernetes cluster. */
   readPublic: (url: string) => Promise<unknown>;
   changed: () => void;
   warn: (message: string, fields: Record<string, string>) => void;
@@ -23,9 +23,9 @@ export interface IssuerKeysOptions {
 
 export interface KnownKeys {
   issuers: TokenIssuer[];
-  /** Whose tokens cannot be checked, and why; the API server is ''. */
+  /** The error for each issuer whose keys could not be fetched. The key '' denotes the API server. */
   problems: ReadonlyMap<string, string>;
-  /** The API server has answered, whatever it said. */
+  /** Whether the API server's keys are available or an attempt to fetch them has failed. */
   isKnown: boolean;
 }
 
@@ -40,7 +40,7 @@ const rereadMs = 300_000;
 const againMs = 10_000;
 const discovery = '/.well-known/openid-configuration';
 const keyPath = '/openid/v1/jwks';
-/** The API server has a media type of its own for keys. */
+/** The API server serves its key set with a dedicated media type. */
 const anyJson = 'application/json, */*';
 
 class IssuerFault extends Error {}
@@ -56,8 +56,10 @@ export class IssuerKeys {
   }
 
   /**
-   * What is known now; what is not, or was long ago, is asked for. `before`: what another operator knew. It
-   * counts until it is read anew, so that an issuer that is away when an operator starts locks nobody out.
+   * Returns the cached keys, and starts fetching those that are missing or stale.
+   *
+   * @param before - The issuers that a previous operator published. Their keys are used until they are
+   *   fetched again, so that an issuer outage during operator startup does not lock out clients.
    */
   look(claims: readonly OidcClaim[], before: readonly TokenIssuer[]): KnownKeys {
     const names = new Set(['', ...claims.map(({ issuer }) => issuer)]);

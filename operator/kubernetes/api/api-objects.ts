@@ -1,4 +1,4 @@
-/** The objects of Kubernetes as they stand in JSON, by the client library's types. */
+/** Types for the JSON form of Kubernetes objects, derived from the client library's types, and accessors. */
 import type {
   KubernetesObject,
   V1Condition,
@@ -16,7 +16,7 @@ import type {
   V1StatefulSet,
 } from '@kubernetes/client-node';
 
-/** Dates are text. Everything may be missing: what an API server sends is read with care, never asserted. */
+/** The JSON form of `T`: dates are strings, and every field is optional so that callers must check for it. */
 export type Json<T> = T extends Date
   ? string
   : T extends (infer Item)[]
@@ -42,7 +42,7 @@ export type VolumeClaim = Json<V1PersistentVolumeClaim>;
 
 export interface ApiList {
   metadata?: { resourceVersion?: string };
-  /** Null where there are none, in lists of metadata. */
+  /** Null in a metadata-only list that has no items. */
   items?: ApiObject[] | null;
 }
 
@@ -62,6 +62,7 @@ export function isTerminating(object: ApiObject): boolean {
   return object.metadata?.deletionTimestamp !== undefined;
 }
 
+/** Returns the pod's `Ready` condition, if it has one. */
 export function readinessOf(pod: Pod): Condition | undefined {
   return pod.status?.conditions?.find(({ type }) => type === 'Ready');
 }

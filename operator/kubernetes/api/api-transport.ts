@@ -1,13 +1,13 @@
 /**
- * The API server as the operator needs it: requests that are answered or not, and watches. The shipping
- * adapter speaks HTTPS; the tests have one in memory whose time is virtual.
+ * The operator's interface to the Kubernetes API server: requests and watches. The production implementation
+ * uses HTTPS; tests use an in-memory API server with virtual time.
  */
 import type { ApiObject } from './api-objects.js';
 
 export type ContentType =
   | 'application/json'
   | 'application/merge-patch+json'
-  /** Server-side apply; JSON is YAML too. */
+  /** Server-side apply. JSON is valid YAML. */
   | 'application/apply-patch+yaml';
 
 export interface ApiRequest {
@@ -16,19 +16,20 @@ export interface ApiRequest {
   query?: Record<string, string>;
   body?: unknown;
   contentType?: ContentType;
-  /** Metadata alone is asked for, in lists. */
+  /** Requests only the metadata of the items in a list. */
   metadataOnly?: boolean;
-  /** Media types, where JSON is not called so. */
+  /** Value of the `Accept` header, for endpoints that do not use `application/json`. */
   accept?: string;
   timeoutMs?: number;
 }
 
-/** `unanswered`: whether it was done is not known. */
+/** The result of a request. With `unanswered`, it is unknown whether the request took effect. */
 export type ApiReply =
   | { type: 'done'; status: number; body: unknown }
   | { type: 'refused'; status: number; body: unknown }
   | { type: 'unanswered'; reason: string };
 
+/** Classifies an HTTP response: 2xx is `done`, and any other status is `refused`. */
 export function replyOf(status: number, body: unknown): ApiReply {
   return { type: status >= 200 && status < 300 ? 'done' : 'refused', status, body };
 }
@@ -40,18 +41,22 @@ export interface WatchEvent {
 
 export interface WatchHandler {
   event(event: WatchEvent): void;
-  /** Once; nothing comes afterwards. `status`: of the reply, 200 for a watch that ended; 0 without one. */
+  /**
+   * Called once when the watch closes; no events follow.
+   *
+   * @param status - The HTTP status: 200 if the watch closed normally, 0 if there was no response.
+   */
   ended(status: number, reason: string): void;
 }
 
 export interface ApiTransport {
-  /** Never rejects. */
+  /** Sends a request. Failures are reported in the reply; the promise never rejects. */
   request(request: ApiRequest): Promise<ApiReply>;
-  /** Answers the function that ends it; after which the handler is not called any more. */
+  /** Starts a watch and returns a function that cancels it. The handler is not called after cancellation. */
   watch(path: string, query: Record<string, string>, handler: WatchHandler): () => void;
 }
 
-/** What a reply that is no success says, in one line. */
+/** Returns a one-line description of a failed request. */
 export function explain(reply: ApiReply): string {
   if (reply.type === 'unanswered') return reply.reason;
   const { message, reason } = statusOf(reply.body);
@@ -66,11 +71,11 @@ export function isPermanentFailure(reply: ApiReply): boolean {
 export interface StatusDetails {
   reason: string;
   message: string;
-  /** Of the object that it speaks of. */
+  /** Name of the object that the `Status` refers to. */
   name: string;
 }
 
-/** The fields of a `Status` object; empty ones where the body is something else. */
+/** Extracts the fields of a Kubernetes `Status` object. They are empty if `body` is not one. */
 export function statusOf(body: unknown): StatusDetails {
   const empty = { reason: '', message: '', name: '' };
   if (typeof body !== 'object' || body === null || !('kind' in body) || body.kind !== 'Status') return empty;
@@ -79,7 +84,9 @@ export function statusOf(body: unknown): StatusDetails {
   return { reason: text(status.reason), message: text(status.message), name: text(status.details?.name) };
 }
 
-/** The API server itself says that there is no such object; a proxy's 404 says nothing. */
+/**
+ * Whether the API server itself reports that the object does not exist. A 404 from a proxy does not count.
+ */
 export function isNotFound(reply: ApiReply, name: string): boolean {
   if (reply.type !== 'refused' || reply.status !== 404) return false;
   const status = statusOf(reply.body);

@@ -1,7 +1,8 @@
 /**
- * Requests and watches through the client library: its addresses, certificates, tokens and HTTP. Paths and
- * JSON are the caller's. The library's typed calls are not used: they drop the fields that they do not know,
- * and their thousand modules double the operator's memory.
+ * Implements `ApiTransport` with the Kubernetes client library, which provides the server address,
+ * certificates, tokens and HTTP client. The caller supplies paths and JSON bodies. The library's typed API is
+ * not used because it drops unknown fields, and its roughly one thousand modules double the operator's memory
+ * use.
  */
 import { IsomorphicFetchHttpLibrary, RequestContext, Watch } from '@kubernetes/client-node';
 import type { KubeConfig } from '@kubernetes/client-node';
@@ -10,8 +11,8 @@ import type { ApiReply, ApiRequest, ApiTransport, WatchEvent, WatchHandler } fro
 
 const requestTimeoutMs = 10_000;
 /**
- * A watch ends by itself after this and is taken up again. The library gives up one that is silent for 30
- * seconds: a quiet one must end sooner.
+ * Server-side timeout of a watch, after which the caller resumes it. It must be shorter than the 30 seconds
+ * after which the library aborts an idle watch.
  */
 const watchSeconds = 25;
 const metadataList = 'application/json;as=PartialObjectMetadataList;v=v1;g=meta.k8s.io';
@@ -43,7 +44,7 @@ export class ClientTransport implements ApiTransport {
 
   watch(path: string, query: Record<string, string>, handler: WatchHandler): () => void {
     let isOver = false;
-    // Not within the library's own call: it hides what a handler throws.
+    // Run handlers outside the library's callback, which swallows exceptions.
     const tell = (run: () => void) => {
       queueMicrotask(() => {
         if (!isOver) run();
@@ -69,7 +70,7 @@ export class ClientTransport implements ApiTransport {
   }
 }
 
-/** The JSON of a body; the text itself where it is none, as from a proxy. */
+/** Parses a response body as JSON, falling back to the raw text (for example, a proxy's error page). */
 function parsed(text: string): unknown {
   try {
     return JSON.parse(text);
@@ -78,7 +79,7 @@ function parsed(text: string): unknown {
   }
 }
 
-/** With its cause: 'fetch failed' alone says nothing. */
+/** Formats an error with its chain of causes, because 'fetch failed' is uninformative without them. */
 function textOf(error: unknown): string {
   if (!(error instanceof Error)) return String(error);
   const { code } = error as NodeJS.ErrnoException;

@@ -1,6 +1,6 @@
 /**
- * Which cluster, as who, and in which namespace: from KUBECONFIG or ~/.kube/config, else from the service
- * account inside a pod.
+ * Loads the API server address, credentials and namespace from KUBECONFIG or ~/.kube/config, falling back to
+ * the pod's service account.
  */
 import { KubeConfig } from '@kubernetes/client-node';
 import type { RequestContext } from '@kubernetes/client-node';
@@ -8,8 +8,8 @@ import type { RequestContext } from '@kubernetes/client-node';
 const poolMs = 60_000;
 
 /**
- * The library opens a connection for each request: a TLS handshake for every renewal of the Lease. Here they
- * are shared. After a while new ones take their place, by the certificates that are then in their files.
+ * A `KubeConfig` that reuses connections. The library opens one per request, which would cost a TLS handshake
+ * for every Lease renewal. The pool is replaced every `poolMs` to pick up rotated certificates.
  */
 export class PooledKubeConfig extends KubeConfig {
   private pool: ReturnType<RequestContext['getDispatcher']>;
@@ -28,11 +28,11 @@ export class PooledKubeConfig extends KubeConfig {
 
 export interface KubeAccess {
   config: KubeConfig;
-  /** Of the pod or the context. */
+  /** The namespace of the pod or of the current context. */
   namespace: string;
 }
 
-/** Throws if there is no cluster to be found. */
+/** Loads the given kubeconfig file, or the default configuration. Throws if no cluster is configured. */
 export function readKubeConfiguration(kubeconfigFile: string | null = null): KubeAccess {
   const config = new PooledKubeConfig();
   if (kubeconfigFile === null) config.loadFromDefault();

@@ -1,16 +1,15 @@
 /**
- * Keeps a view of some objects: lists them, then follows their changes.
+ * Watch cache for Kubernetes objects: lists them once, then applies the changes from a watch.
  *
- *   listing --(answered)--> watching --(ended)--> watching again from the last version seen
+ *   listing --(response)--> watching --(closed)--> watching again from the last seen resourceVersion
  *      ^                        |
- *      +-- after a pause -------+ 410 Gone, or it is time to list anew
+ *      +-- after a backoff -----+ 410 Gone, or a periodic resync is due
  *
- * The view lags behind the API server, by milliseconds or by as long as it cannot be reached. Decisions
- * that must not be made on an old view read anew first.
+ * The cache lags behind the API server, normally by milliseconds, but indefinitely while the server is
+ * unreachable. Decisions that are unsafe on stale data must read the object from the API server first.
  *
- * The client library has an informer too. That one stops at the first error, never lists anew on its own, and
- * after each watch in which nothing happened it waits longer before the next, up to 30 seconds: for so long
- * the loss of a pod would not be seen.
+ * The client library's informer is not used. It stops at the first error, never relists automatically, and
+ * backs off for up to 30 seconds after watches without events, which would delay detecting the loss of a pod.
  */
 import { itemsOf, nameOf, type ApiList, type ApiObject } from './api-objects.js';
 import { explain } from './api-transport.js';
@@ -22,15 +21,15 @@ export interface ListWatchOptions {
   query?: Record<string, string>;
   transport: ApiTransport;
   timers: Timers;
-  /** Something changed; the first time when the list is there. */
+  /** Called after each list and after each change to the cache. */
   changed: () => void;
-  /** Listing failed: said once until it works again. */
+  /** Called when a list request fails. Not called again until a list has succeeded. */
   failed: (reason: string) => void;
 }
 
 const backoffMinMs = 200;
 const backoffMaxMs = 5_000;
-/** All is listed anew after this, whatever the watch told. */
+/** Resync interval: the objects are listed again after this long, even if the watch reported no error. */
 const resyncMs = 300_000;
 
 export class ListWatch<T extends ApiObject> {
@@ -39,7 +38,7 @@ export class ListWatch<T extends ApiObject> {
   private listed = false;
   private stopped = true;
   private backoffMs = backoffMinMs;
-  /** Why the objects cannot be listed; '' if they can. */
+  /** Why the objects cannot be listed; '' if the last list succeeded. */
   problem = '';
   private listedAt = 0;
   /** Counts list requests, so that the response to a superseded one is ignored. */
@@ -51,7 +50,7 @@ export class ListWatch<T extends ApiObject> {
 
   constructor(private readonly options: ListWatchOptions) {}
 
-  /** The first list has come. */
+  /** Whether a list has been received, since the last `invalidate` if there was one. */
   get synced(): boolean {
     return this.listed;
   }

@@ -1,4 +1,4 @@
-/** Counts and times what the operator asks of the API server, whoever asks. */
+/** An `ApiTransport` decorator that records metrics for all of the operator's API requests and watches. */
 import type { Timers } from '../../ports.js';
 import type { ApiReply, ApiRequest, ApiTransport, WatchHandler } from './api-transport.js';
 import type { OperatorMeasurements } from '../../metrics/operator-measurements.js';

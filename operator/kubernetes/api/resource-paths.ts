@@ -1,7 +1,8 @@
-/** Where each kind of object stands in the API. */
+/** URL paths of the Kubernetes API resources that the operator uses. */
 
 export const kvorumGroup = 'kvorum.dev';
 export const kvorumVersion = 'v1alpha1';
+/** Name of the KvorumCluster CRD. */
 export const definitionName = `kvorumclusters.${kvorumGroup}`;
 
 const groups = {
@@ -42,15 +43,17 @@ export function nodePath(name: string): string {
   return `${nodesPath}/${encodeURIComponent(name)}`;
 }
 
-/** Of a volume that a claim is bound to. */
+/** Returns the path of a PersistentVolume. */
 export function volumePath(name: string): string {
   return `/api/v1/persistentvolumes/${encodeURIComponent(name)}`;
 }
 
 export const definitionsPath = '/apis/apiextensions.k8s.io/v1/customresourcedefinitions';
 
+/** Returns the path of the CRD with the given name. */
 export function definitionPathOf(name: string): string {
   return `${definitionsPath}/${encodeURIComponent(name)}`;
 }
 
+/** Path of the KvorumCluster CRD. */
 export const definitionPath = definitionPathOf(definitionName);

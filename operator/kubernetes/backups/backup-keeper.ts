@@ -1,7 +1,7 @@
 /**
- * Makes the backups that KvorumBackup objects ask for, one after the other, and makes such objects by the
- * schedules. Only the active operator does; one that takes over finds in the objects what was under way, and
- * says that it failed.
+ * Reconciler for KvorumBackup and KvorumBackupSchedule objects. Runs the requested backups one at a time, and
+ * creates KvorumBackup objects according to the schedules. It runs only in the active operator. After an
+ * operator failover, backups that were in progress are marked as failed.
  */
 import type { TargetSpec } from '../../../core/backup/target-spec.js';
 import type { Backups } from '../../backup/backups.js';
@@ -30,13 +30,13 @@ import type { TestRestores } from './test-restores.js';
 
 export interface BackupKeeperOptions extends ObjectRoundsOptions {
   cluster: string;
-  /** Of the controller that runs now; null if none does. */
+  /** Returns the `Backups` of the running controller, or null if no controller is running. */
   backups: () => Backups | null;
-  /** As the KvorumCluster says; null if it says nothing. */
+  /** Returns the backup target of the KvorumCluster, or null if it has none. */
   target: () => TargetSpec | null;
   measured: BackupMeasurements;
   tell: TellEvent;
-  /** Null: nobody tries whether they can be restored. */
+  /** Reconciler for test restores; null disables them. */
   tests: Pick<TestRestores, 'pass'> | null;
 }
 
@@ -46,12 +46,12 @@ const forgotten = 'The operator was replaced while it was made.';
 
 export class BackupKeeper {
   private readonly rounds: ObjectRounds<'kvorumbackups' | 'kvorumbackupschedules'>;
-  /** The target and the newest good backup at the last survey; '' if that survey failed. */
+  /** The target and the latest successful backup at the last listing; '' if that listing failed. */
   private surveyed = '';
-  /** The controller whose survey is in progress. A replaced controller never responds. */
+  /** The controller whose listing is in progress. A replaced controller never responds. */
   private surveying: Backups | null = null;
   private retryAt = -Infinity;
-  /** Whose end was told: the view of the objects lags behind. */
+  /** UIDs of backups whose final event was emitted. Prevents duplicates while the watch cache lags. */
   private readonly told = new Set<string>();
 
   constructor(private readonly options: BackupKeeperOptions) {
@@ -120,7 +120,8 @@ export class BackupKeeper {
     }
     tell('Normal', 'BackupBegun', `${backup.name} is being made`);
     const progress = running.progress(begun.id);
-    // If this is not written, the object is begun again; what was begun now is one backup more.
+    // If this write fails, the object stays pending and is started again, which at worst creates an extra
+    // backup.
     if (progress !== null) await this.write(backup, statusOf(progress, {}, wall));
   }
 
@@ -139,7 +140,7 @@ export class BackupKeeper {
         const body = { ...head, metadata, spec: { cluster, deadline } };
         const path = collectionPath('kvorumbackups', namespace);
         const made = await transport.request({ method: 'POST', path, query: { fieldManager }, body });
-        // Somebody else has made it.
+        // A 409 means that the object already exists, which counts as success.
         if (made.type === 'unanswered' || (made.type === 'refused' && made.status !== 409)) return;
       }
       const nextMs = nextTime(times, timeZone, wall);
@@ -161,8 +162,8 @@ export class BackupKeeper {
   }
 
   /**
-   * Surveys the target and applies the retention of all schedules in one pass: after each good backup, when
-   * the target changes, and when this operator becomes the active one.
+   * Lists the target's backups and applies the retention policies of all schedules together: after each
+   * successful backup, when the target changes, and when this operator becomes the active one.
    */
   private tidy(schedules: KvorumBackupSchedule[], own: KvorumBackup[], running: Backups): void {
     const { timers, warn } = this.options;
@@ -190,7 +191,7 @@ export class BackupKeeper {
     await transport.request({ method: 'DELETE', path: objectPath('kvorumbackups', namespace, name) });
   }
 
-  /** Answers whether it was written, if it had to be. */
+  /** Writes the status if it has changed. Returns false if the write failed. */
   private async write(backup: KvorumBackup, status: Partial<BackupStatus>): Promise<boolean> {
     if (JSON.stringify(sorted(status)) === JSON.stringify(sorted(backup.status))) return true;
     return this.patch('kvorumbackups', backup.name, status);
@@ -206,7 +207,7 @@ export class BackupKeeper {
   }
 }
 
-/** Null is what the API server leaves out. */
+/** Returns the entries sorted by name, for comparison. Omits null values, as the API server does. */
 function sorted(status: object): [string, unknown][] {
   const told = Object.entries(status).filter(([, value]) => value !== null && value !== undefined);
   return told.sort(([a], [b]) => (a < b ? -1 : 1)) as [string, unknown][];

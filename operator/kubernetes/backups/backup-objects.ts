@@ -1,4 +1,4 @@
-/** KvorumBackup and KvorumBackupSchedule as the API server has them, with every default filled in. */
+/** Parses KvorumBackup and KvorumBackupSchedule objects and applies their defaults. */
 import { keepNothingMore } from '../../../core/backup/retention.js';
 import type { Keep } from '../../../core/backup/retention.js';
 import { parseDurationMs, SettingError } from '../../../platform/configuration/setting.js';
@@ -8,19 +8,19 @@ import { checkedStatus, fieldsOf } from '../objects/untrusted-fields.js';
 import type { Fields } from '../objects/untrusted-fields.js';
 import { isBroughtBack } from '../objects/velero.js';
 
-/** Waiting for another one, or under way, or over for good. */
+/** Phase of a KvorumBackup. `Good`, `Partial` and `Failed` are terminal. */
 export type BackupObjectPhase = 'Pending' | 'Running' | 'Checking' | 'Good' | 'Partial' | 'Failed';
 
 export interface BackupStatus {
   phase: BackupObjectPhase;
   message: string;
-  /** Its name within the target; '' before it was begun. */
+  /** The backup's ID in the target; '' until it has started. */
   id: string;
-  /** The instant that it shows. */
+  /** The backup's recovery point. */
   instant: string | null;
   startedAt: string | null;
   endedAt: string | null;
-  /** Of the partitions, and of the bytes written. */
+  /** Completed partitions out of the total, such as `12/256`. `size` is the amount of data written. */
   progress: string;
   size: string;
   conditions: Required<Condition>[];
@@ -33,9 +33,9 @@ export interface KvorumBackup {
   createdAtMs: number;
   deadlineMs: number;
   keepUntilMs: number;
-  /** That made it; '' if a person did. */
+  /** Name of the schedule that created the object; '' for a manual backup. */
   schedule: string;
-  /** By Velero: it was carried out before. */
+  /** Whether Velero restored this object, which means that the backup already ran. */
   isBroughtBack: boolean;
   status: Partial<BackupStatus>;
 }
@@ -49,23 +49,25 @@ export interface KvorumBackupSchedule {
   timeZone: string | null;
   deadline: string;
   suspended: boolean;
-  /** Null where nobody has said: nothing is deleted then. */
+  /** The retention policy; null if unset, in which case none of this schedule's backups are deleted. */
   keep: Keep | null;
-  /** A backup is restored to try it so often; null if nobody has said so. */
+  /** Interval between test restores, in milliseconds; null disables them. */
   testEveryMs: number | null;
-  /** The Secret with the private key for that; '' where backups are not encrypted. */
+  /** Name of the Secret with the decryption key for test restores; '' if backups are not encrypted. */
   testIdentity: string;
   status: {
     lastTime?: string;
     nextTime?: string;
     message?: string;
-    /** When one could be restored last, and when it was tried last. */
+    /** Time of the last successful test restore. `testTriedTime` is the time of the last attempt. */
     testedTime?: string;
     testTriedTime?: string;
   };
 }
 
+/** Label on a KvorumBackup with the name of the schedule that created it. */
 export const scheduleLabel = 'kvorum.dev/schedule';
+/** Default timeout of a backup. */
 export const usualDeadline = '6h';
 
 const textOf = (value: unknown, otherwise: string) =>
@@ -114,7 +116,7 @@ function keepOf(counts: Fields): Keep | null {
 
 const hourMs = 3_600_000;
 
-/** Null for anything else. */
+/** Parses a duration such as `12h` or `7d` into milliseconds. Returns null for any other value. */
 function daysOrHours(value: unknown): number | null {
   const [, count, unit] = /^(\d{1,5})(h|d)$/.exec(textOf(value, '')) ?? [];
   return count === undefined ? null : Number(count) * (unit === 'd' ? 24 * hourMs : hourMs);
@@ -129,12 +131,13 @@ function durationOf(text: string): number {
   try {
     return parseDurationMs(text, { min: 1, max: Number.MAX_SAFE_INTEGER });
   } catch (error) {
-    // The schema lets no such text through.
+    // The CRD schema normally rejects an invalid duration.
     if (error instanceof SettingError) return parseDurationMs(usualDeadline);
     throw error;
   }
 }
 
+/** Whether the backup is in a terminal phase. */
 export function isOver({ status }: KvorumBackup): boolean {
   return status.phase === 'Good' || status.phase === 'Partial' || status.phase === 'Failed';
 }

@@ -1,4 +1,4 @@
-/** What is to be done about the backups of a cluster: which comes next, when, and what their status says. */
+/** Pure planning functions for a cluster's backups: ordering, scheduling, retention and status. */
 import type { BackupProgress } from '../../../core/backup/backup-run.js';
 import { isBackupId } from '../../../core/backup/names.js';
 import { unionOf } from '../../../core/backup/retention.js';
@@ -8,29 +8,29 @@ import type { Condition } from '../api/api-objects.js';
 import { isOver } from './backup-objects.js';
 import type { BackupStatus, KvorumBackup, KvorumBackupSchedule } from './backup-objects.js';
 
-/** A schedule that was away for longer than this begins with the next time, not with those that it missed. */
+/** Scheduled times that were missed by more than this are skipped instead of being run late. */
 const missedMsMax = 3_600_000;
-/** Objects of backups that are no backups, of one schedule: the newest tell enough. */
+/** Maximum number of failed scheduled KvorumBackup objects to retain. The latest are kept. */
 const failedMax = 5;
 
-/** The oldest that nobody has begun. */
+/** Returns the oldest backup that has not been started, or null if there is none. */
 export function nextPending(backups: readonly KvorumBackup[]): KvorumBackup | null {
   const waiting = backups.filter(({ status }) => (status.phase ?? 'Pending') === 'Pending');
   return waiting.sort((a, b) => a.createdAtMs - b.createdAtMs || (a.name < b.name ? -1 : 1))[0] ?? null;
 }
 
-/** When it was due last and nobody has made one; null if it is not. */
+/** Returns the earliest scheduled time that is due and has no backup yet, or null if there is none. */
 export function dueTime(schedule: KvorumBackupSchedule, wallMs: number): number | null {
   const { times, timeZone, suspended, createdAtMs, status } = schedule;
   const told = Date.parse(status.lastTime ?? '');
-  // A time that is still to come is of a clock that was ahead: nothing would be made until then.
+  // Ignore a future `lastTime`: it came from a clock that was ahead, and would block backups until then.
   const made = told <= wallMs ? told : Math.min(createdAtMs, wallMs);
   const last = Math.max(made, wallMs - missedMsMax);
   const next = nextTime(times, timeZone, last);
   return suspended || next === null || next > wallMs ? null : next;
 }
 
-/** The same for everybody who makes it, so that nobody makes it twice. */
+/** Returns the name of a scheduled KvorumBackup. It is deterministic, which prevents duplicates. */
 export function scheduledName({ name }: KvorumBackupSchedule, timeMs: number): string {
   return `${name}-${new Date(timeMs).toISOString().slice(0, 16).replace(/\D/g, '')}`;
 }
@@ -74,7 +74,7 @@ export function mostFrequent(
   return active.sort((a, b) => a.everyMs - b.everyMs)[0] ?? null;
 }
 
-/** Those of a schedule whose backups are gone, and failures that nobody will look at. */
+/** Returns the scheduled KvorumBackup objects to delete: those whose backup has expired, and old failures. */
 export function uselessObjects(backups: readonly KvorumBackup[], expired: readonly string[]): KvorumBackup[] {
   const own = backups.filter((backup) => backup.schedule !== '' && isOver(backup));
   const gone = own.filter(({ status }) => expired.includes(status.id ?? ''));
@@ -85,6 +85,7 @@ export function uselessObjects(backups: readonly KvorumBackup[], expired: readon
 
 const timeText = (ms: number) => (ms === 0 ? null : new Date(ms).toISOString().replace(/\.\d+Z$/, 'Z'));
 
+/** Builds the status of a KvorumBackup, preserving the transition times of unchanged conditions. */
 export function statusOf(
   progress: BackupProgress,
   before: Partial<BackupStatus>,
@@ -102,12 +103,13 @@ export function statusOf(
     ...{ startedAt: timeText(begunAtMs), endedAt: timeText(endedAtMs) },
     progress: `${archived}/${partitions}`,
     size: `${(bytes / 1e6).toFixed(1)} MB`,
-    // Whole and of one instant; read back from its target.
+    // `Complete`: all partitions are included at one consistent cut. `Checked`: it was read back from the
+    // target.
     conditions: [condition('Complete', phase === 'Good'), condition('Checked', phase !== 'Failed')],
   };
 }
 
-/** Where nothing is known of it any more, or it cannot be begun. */
+/** Returns the status of a backup that cannot be started or whose progress has been lost. */
 export function failedStatus(backup: KvorumBackup, message: string, wallMs: number): Partial<BackupStatus> {
   const conditions = (backup.status.conditions ?? []).map((condition) => {
     return {

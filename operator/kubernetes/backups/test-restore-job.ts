@@ -1,4 +1,6 @@
-/** The Job that tries whether a backup can be restored: the program of `kvorum verify --restore`. */
+/**
+ * Builds the test restore Job, which runs the same code as `kvorum verify --restore`, and parses its result.
+ */
 import type { V1Job } from '@kubernetes/client-node';
 import { formatTarget } from '../../../core/backup/target-spec.js';
 import type { TargetSpec } from '../../../core/backup/target-spec.js';
@@ -15,33 +17,33 @@ import { clusterKeyParts } from '../objects/cluster-key-volume.js';
 
 export type Job = Json<V1Job>;
 
-/** What the program tells at its end. */
+/** The result that the Job writes to its container's termination message. */
 export interface TestReport {
   backup: string;
   keys: number;
   seconds: number;
-  /** Why it could not be restored; '' if it could. */
+  /** Why the restore failed; '' on success. */
   reason: string;
 }
 
-/** Holds {@link TestedBackup.backup}. */
+/** Annotation on the Job that stores {@link TestedBackup.backup}. */
 export const backupAnnotation = 'kvorum.dev/backup';
 
 const scratch = '/scratch';
 const deadlineSeconds = 6 * 3_600;
-/** For whoever wants to look at it, should no operator take it away. */
+/** How long a finished Job stays available for inspection if no operator deletes it. */
 const keptSeconds = 86_400;
-/** One that could not be tried is tried again. */
+/** Number of retries for a test that could not be run. */
 const triesMore = 2;
 const replicasUsual = 3;
 
 export interface TestedBackup {
-  /** Of the Job. */
+  /** Name of the Job. */
   name: string;
   /** The ID of the backup that receives the result if the Job fails before it has selected one. */
   backup: string;
   target: TargetSpec;
-  /** The Secret with its private key; '' if it is not encrypted. */
+  /** Name of the Secret with the decryption key; '' if the backup is not encrypted. */
   identity: string;
 }
 
@@ -103,7 +105,9 @@ function claimAccessParts({ name }: KvorumCluster, target: TargetSpec): BackupPa
   return clusterKeyParts(name);
 }
 
-/** One worker has all keys there, of which each of the store's has a part. */
+/**
+ * Returns an ephemeral volume large enough for one worker to store one replica of the whole cluster's data.
+ */
 function scratchVolume({ spec }: KvorumCluster) {
   const { workers, replicationFactor, storage } = spec;
   const copies = Math.min(workers, replicationFactor ?? replicasUsual);
@@ -116,13 +120,14 @@ function scratchVolume({ spec }: KvorumCluster) {
   return { name: 'scratch', ephemeral: { volumeClaimTemplate: { spec: request } } };
 }
 
+/** Whether the Job has completed or failed. */
 export function hasEnded({ status }: Job): boolean {
   const ended = ({ type, status: state }: { type?: string; status?: string }) =>
     (type === 'Complete' || type === 'Failed') && state === 'True';
   return status?.conditions?.some(ended) === true;
 }
 
-/** Of the last pod that told something. */
+/** Returns the report of the latest pod that wrote a valid one, or null if there is none. */
 export function reportIn(pods: readonly Pod[]): TestReport | null {
   const newest = [...pods].sort((a, b) => (timeOf(a) < timeOf(b) ? 1 : -1));
   for (const { status } of newest) {
@@ -138,7 +143,7 @@ export function reportIn(pods: readonly Pod[]): TestReport | null {
         reason,
       };
     } catch {
-      // It was killed before it could say anything.
+      // The pod was killed before it wrote a report.
     }
   }
   return null;

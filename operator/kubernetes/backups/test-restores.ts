@@ -1,7 +1,7 @@
 /**
- * Test restores: as often as a schedule says, a Job restores its newest good backup into a store that is
- * thrown away. What came of it stands in the status of the backup and of the schedule. Only the active
- * operator looks after them; one that takes over finds the Job.
+ * Reconciler for test restores. At the interval set in a schedule, a Job restores the latest successful
+ * backup into a temporary cluster. The result is recorded in the status of the backup and of the schedule. It
+ * runs only in the active operator; after an operator failover, the new one picks up the existing Job.
  */
 import type { TargetSpec } from '../../../core/backup/target-spec.js';
 import type { TellEvent } from '../../events/event-batcher.js';
@@ -23,16 +23,16 @@ export interface TestRestoresOptions {
   transport: ApiTransport;
   timers: Timers;
   namespace: string;
-  /** Null while it is not known. */
+  /** Returns the KvorumCluster, or null if it is not known yet. */
   cluster: () => KvorumCluster | null;
   measured: BackupMeasurements;
   tell: TellEvent;
   warn: (message: string, fields: Record<string, string>) => void;
 }
 
-/** A Job is looked at so often. */
+/** Interval at which Jobs are polled. */
 const lookMs = 10_000;
-/** After one that failed. */
+/** Maximum delay before a failed test restore is retried. */
 const againMs = 86_400_000;
 const killed: TestReport = {
   ...{ backup: '', keys: 0, seconds: 0 },
@@ -41,12 +41,17 @@ const killed: TestReport = {
 
 export class TestRestores {
   private lookedAt = -Infinity;
-  /** By schedule, until the view of the objects shows what was written. */
+  /**
+   * Time of the last attempt, by schedule name. Covers the time until the watch cache shows the new status.
+   */
   private readonly triedMs = new Map<string, number>();
 
   constructor(private readonly options: TestRestoresOptions) {}
 
-  /** To be called now and then, with all schedules and backups of the cluster. */
+  /**
+   * Starts due tests and records finished ones. Call it periodically with all of the cluster's schedules and
+   * backups.
+   */
   async pass(schedules: readonly KvorumBackupSchedule[], backups: readonly KvorumBackup[]): Promise<void> {
     const { timers } = this.options;
     const testing = schedules.flatMap((schedule) =>
@@ -63,7 +68,7 @@ export class TestRestores {
     }
   }
 
-  /** The one that waits longest. */
+  /** Updates the metrics from the schedule whose test is due first. */
   private measure(testing: readonly { schedule: KvorumBackupSchedule; everyMs: number }[]): void {
     const due = testing.map(({ schedule: { createdAtMs, status }, everyMs }) => {
       const lastMs = timeOf(status.testedTime);
@@ -152,7 +157,7 @@ export class TestRestores {
     status: object,
   ): Promise<boolean> {
     const reply = await patchStatus(this.options, resource, name, { status });
-    // Whoever has deleted it wants to hear no more of it.
+    // If the object was deleted, there is no status to update.
     return reply.type === 'done' || (reply.type === 'refused' && reply.status === 404);
   }
 }

@@ -1,13 +1,14 @@
 /**
- * Which of the operators acts: the one whose name stands in a Lease and was renewed lately, by the clock of
- * whoever looks. It spares work and quarrels; no decision of the protocol depends on there being one only.
+ * Leader election among operator replicas, based on a Kubernetes Lease. Each replica measures the Lease's
+ * expiry with its own clock. The election only avoids duplicate work and conflicts: the safety of the
+ * protocol does not depend on a single active operator.
  *
- *   waiting --(the Lease is free, given back, unchanged for its duration, or its holder has ended; update
+ *   standby --(the Lease is absent, released or expired, or its holder has exited; the update
  *              succeeds)--> active
- *   active --(another name in it, or no renewal for less than its duration)--> waiting
+ *   active --(another holder is observed, or renewals fail for almost the Lease duration)--> standby
  *
- * An active one that cannot renew stops before the Lease runs out, so that two do not act at once while
- * clocks run evenly.
+ * An active operator that cannot renew steps down before the Lease expires, so two operators are never active
+ * concurrently as long as their clocks advance at the same rate.
  */
 import type { Lease, OwnerReference } from '../api/api-objects.js';
 import { explain, isNotFound } from '../api/api-transport.js';
@@ -22,24 +23,24 @@ export interface LeaseElectionOptions {
   namespace: string;
   name: string;
   labels: Record<string, string>;
-  /** Of the Lease, if it goes with something. */
+  /** Returns the owner reference of the Lease, or null if it has no owner. */
   owner: () => OwnerReference | null;
   identity: string;
-  /** Somebody who knows says that the holder's process has ended. */
+  /** Resolves to true if there is evidence that the holder's process has exited. */
   hasEnded: (holder: string) => Promise<boolean>;
-  /** Tells, once at most, when the holder's process has ended. Answers the function that ends this. */
+  /** Calls `ended` at most once, when the holder's process exits. Returns a function that stops watching. */
   watchHolder: (holder: string, ended: () => void) => () => void;
   durationMs: number;
   retryMs: number;
   acquired: () => void;
   lost: (reason: string) => void;
-  /** Another one's name was seen in the Lease. */
+  /** Called when another operator is observed as the new holder of the Lease. */
   following: (holder: string) => void;
 }
 
 interface Seen {
   resourceVersion: string;
-  /** When it was first seen at this version. */
+  /** Time at which this resource version was first observed. */
   at: number;
 }
 
@@ -53,7 +54,7 @@ export class LeaseElection {
   private cancelTimers: (() => void)[] = [];
   private looking = false;
   private lookAtOnce = false;
-  /** Its end was seen, and the Lease has not been looked at since. */
+  /** The holder whose exit was observed, which allows taking over its Lease immediately; '' if none. */
   private ended = '';
   private endWatch: () => void = () => undefined;
 
@@ -70,7 +71,7 @@ export class LeaseElection {
     this.watchOwnLease();
   }
 
-  /** Gives the Lease back, so that another one need not wait for it to run out. */
+  /** Stops and releases the Lease, so that another operator need not wait for it to expire. */
   async stop(): Promise<void> {
     this.stopped = true;
     for (const cancel of this.cancelTimers) cancel();
@@ -101,7 +102,7 @@ export class LeaseElection {
     void this.round();
   }
 
-  /** '' for nobody. */
+  /** Records the current holder and watches for its exit. '' means that there is no holder. */
   private follow(holder: string): void {
     this.endWatch();
     this.endWatch = () => undefined;
@@ -115,7 +116,9 @@ export class LeaseElection {
     return this.lookAtOnce ? 0 : this.jittered();
   }
 
-  /** Not all at the same moment: a little apart, by name. */
+  /**
+   * Returns the retry interval, shortened by up to 9% based on the identity so that replicas do not collide.
+   */
   private jittered(): number {
     const spread = Buffer.from(this.options.identity).reduce((sum, byte) => sum + byte, 0) % 10;
     return (this.options.retryMs * (100 - spread)) / 100;
@@ -165,7 +168,7 @@ export class LeaseElection {
     const askedAt = this.options.timers.now();
     const acquireTime = this.microTime();
     const reply = await this.put({ ...lease, spec: { acquireTime, leaseTransitions: transitions } });
-    // Somebody else was sooner: whoever holds it now is followed anew.
+    // Another operator won the race. Reset, so that the next poll starts watching the new holder.
     if (reply.type === 'refused') this.follow('');
     if (reply.type !== 'done' || this.stopped) return;
     this.held = reply.body as Lease;
@@ -189,7 +192,8 @@ export class LeaseElection {
   }
 
   /**
-   * Its version is not the one that was written: by another holder, or by a renewal whose answer was lost.
+   * Rereads the Lease after a failed renewal. It was modified either by another holder or by one of this
+   * operator's own renewals whose response was lost.
    */
   private async lookAgain(problem: string): Promise<void> {
     const { transport, identity } = this.options;
@@ -230,7 +234,7 @@ export class LeaseElection {
     return Math.max(500, this.options.retryMs);
   }
 
-  /** As `2026-01-31T12:00:00.000000Z`. */
+  /** Returns the current time as a Kubernetes MicroTime, such as `2026-01-31T12:00:00.000000Z`. */
   private microTime(): string {
     return new Date(this.options.timers.wall()).toISOString().replace('Z', '000Z');
   }

@@ -1,6 +1,6 @@
 /**
- * What can be known of another operator's process besides its silence, so that nobody waits for a Lease to
- * run out whose holder has ended: its pod, by its kubelet and by the API server, and the port it listens on.
+ * Detects that the operator that holds the Lease has exited, so that a standby can take over before the Lease
+ * expires. It uses two signals: the state of the holder's pod, and a connection to the holder's port.
  */
 import type { Timers, WatchProcess } from '../../ports.js';
 import type { Pod } from '../api/api-objects.js';
@@ -14,21 +14,21 @@ export interface LeaseHolderOptions {
   timers: Timers;
   namespace: string;
   watchProcess: WatchProcess;
-  /** On which operators listen. */
+  /** The port on which operators listen. */
   port: number;
-  /** Of requests, and between them while its pod has no address yet. */
+  /** Request timeout, and the retry interval while the holder's pod has no IP address. */
   retryMs: number;
 }
 
 export class LeaseHolder {
-  /** Whose pod was seen: only what was there can be gone. */
+  /** The last holder whose pod was found. A missing pod counts as deleted only if it was found before. */
   private seen = '';
 
   constructor(private readonly options: LeaseHolderOptions) {}
 
   /**
-   * A crashed operator's pod stays, and its kubelet says within a second that nothing runs in it any more;
-   * one that was deleted by force is there no longer.
+   * Returns whether the holder's pod shows that it has exited. After a crash, the kubelet reports within
+   * about a second that no container is running. After a forced deletion, the pod no longer exists.
    */
   async hasEnded(holder: string): Promise<boolean> {
     const reply = await this.pod(holder);
@@ -36,7 +36,10 @@ export class LeaseHolder {
     return reply.type === 'done' && hasEnded(reply.body as Pod);
   }
 
-  /** Long before a kubelet has noticed: its connections break. */
+  /**
+   * Calls `ended` when the connection to the holder shows that it has exited, long before the kubelet reports
+   * it. Returns a function that stops watching.
+   */
   watch(holder: string, ended: () => void): () => void {
     const { timers, retryMs, watchProcess, port } = this.options;
     let isOver = false;

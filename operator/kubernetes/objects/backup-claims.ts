@@ -1,6 +1,6 @@
 /**
- * Volumes with backups, and for each a pod that hands it out to the workers: one alone has the volume, so any
- * access mode will do, and no worker is restarted when a claim is named.
+ * Builds the StatefulSet and Service that serve a backup PVC to the workers. Only the server pod mounts the
+ * volume, so any access mode works, and configuring a PVC does not restart the workers.
  */
 import type { V1PodSpec } from '@kubernetes/client-node';
 import type { Json, StatefulSet } from '../api/api-objects.js';
@@ -12,10 +12,10 @@ import { labelsOf, volumePort as port } from './object-names.js';
 import { clusterKeyParts } from './cluster-key-volume.js';
 
 export interface ServedClaim {
-  /** Of the StatefulSet and the Service. */
+  /** Name of the StatefulSet and of the Service. */
   name: string;
   claimName: string;
-  /** 0 where nobody needs it any more. */
+  /** 0 if the volume is no longer needed. */
   replicas: 0 | 1;
 }
 
@@ -23,13 +23,17 @@ const userId = 1000;
 const folder = '/backups';
 const volume = 'backups';
 
-/** Null if it is none. */
+/** Returns the name of the backup PVC that a StatefulSet mounts, or null if it mounts none. */
 export function claimOf(set: StatefulSet): string | null {
   const volumes = set.spec?.template?.spec?.volumes ?? [];
   return volumes.find(({ name }) => name === volume)?.persistentVolumeClaim?.claimName ?? null;
 }
 
-/** Those that are wanted, and those that were and still run. */
+/**
+ * Returns the required volume servers, plus running ones that are no longer required, scaled to zero.
+ *
+ * @param wanted - The PVC name of each required server, by server name.
+ */
 export function servedClaims(wanted: ReadonlyMap<string, string>, found: readonly StatefulSet[]) {
   const served = [...wanted].map(([name, claimName]): ServedClaim => ({ name, claimName, replicas: 1 }));
   const left = found.flatMap((set): ServedClaim[] => {

@@ -1,4 +1,4 @@
-/** Where backups go, and the Secret with the credentials for that, as the workers' pods see it. */
+/** Parses the backup target of a spec, and mounts the backup credentials and decryption key into pods. */
 import type { V1Volume, V1VolumeMount } from '@kubernetes/client-node';
 import { targetSpecOf } from '../../../core/backup/target-spec.js';
 import type { TargetSpec } from '../../../core/backup/target-spec.js';
@@ -13,26 +13,27 @@ const folder = '/etc/kvorum/backup';
 const identityVolume = 'backup-identity';
 const identityFolder = '/etc/kvorum/backup-identity';
 
+/** The volumes, mounts and environment variables to add to a pod. */
 export interface BackupParts {
   volumes: Json<V1Volume>[];
   mounts: Json<V1VolumeMount>[];
   variables: Record<string, string>;
 }
 
-/** '' where `target`, of a backup or a restore, names none. */
+/** Returns the PVC name in a backup or restore target, or '' if the target is not a PVC. */
 export function claimNameOf(target: unknown): string {
   const { name } = ((target as Fields | undefined)?.claim ?? {}) as Fields;
   return typeof name === 'string' ? name : '';
 }
 
-/** `host`: of the pod that hands it out. */
+/** Returns the `TargetSpec` of a PVC target. `host` is the host name of the pod that serves the volume. */
 export function claimPlace(target: unknown, host: string): TargetSpec {
   const { folder } = ((target as Fields | undefined)?.claim ?? {}) as Fields;
   const within = typeof folder === 'string' ? folder : '';
   return { claim: { name: claimNameOf(target), folder: within, host, port: volumePort } };
 }
 
-/** Of `spec.backup` of this cluster; null if it names no place. */
+/** Parses `spec.backup`. Returns null if it specifies no valid target. */
 export function parseBackupTarget({ target, encryption }: Fields, cluster: string): TargetSpec | null {
   const settings = encryption ?? {};
   // Malformed encryption settings must not result in plaintext backups.
@@ -45,11 +46,11 @@ export function parseBackupTarget({ target, encryption }: Fields, cluster: strin
   return targetSpecOf({ ...place, recipients });
 }
 
-/** `secret` empty: what the pod's own identity may do. */
+/** Mounts the Secret with the backup credentials. If `secret` is '', the pod's own identity is used. */
 export function backupParts(secret: string): BackupParts {
   if (secret === '') return { volumes: [], mounts: [], variables: {} };
   return {
-    // Workers start without it; backups say then what they lack.
+    // Optional, so that workers start without the Secret. Backups then report the missing credentials.
     volumes: [{ name: volume, secret: { secretName: secret, optional: true } }],
     mounts: [{ name: volume, mountPath: folder, readOnly: true }],
     variables: { KVORUM_BACKUP_CREDENTIALS: folder },
@@ -57,14 +58,16 @@ export function backupParts(secret: string): BackupParts {
 }
 
 /**
- * `secret`: with the private key of backups that are encrypted; '' where none is to be read. `optional`: it
- * may come and go while the pod runs.
+ * Mounts the Secret with the decryption key for backups.
+ *
+ * @param secret - The name of the Secret; '' mounts nothing.
+ * @param optional - Whether the Secret may be created or deleted while the pod runs.
  */
 export function identityParts(secret: string, optional = false): BackupParts {
   if (secret === '') return { volumes: [], mounts: [], variables: {} };
   const source = { secretName: secret, defaultMode: 0o440, ...(optional ? { optional } : {}) };
   return {
-    // Readable for the pod's group alone, which is that of the process.
+    // Readable only by the pod's group, to which the process belongs.
     volumes: [{ name: identityVolume, secret: source }],
     mounts: [{ name: identityVolume, mountPath: identityFolder, readOnly: true }],
     variables: { [identityVariable]: identityFolder },

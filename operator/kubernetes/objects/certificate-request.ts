@@ -1,10 +1,12 @@
-/** By which names clients reach a cluster, and how cert-manager is asked for a certificate of them. */
+/** The host names of a cluster's serving certificate, and the cert-manager Certificate that requests it. */
 import { isIP } from 'node:net';
 import { ownerReference } from './cluster-spec.js';
 import type { KvorumCluster } from './cluster-spec.js';
 import { labelsOf, namesOf } from './object-names.js';
 
-/** The first is what it is called by. `localhost` is for port-forwards. */
+/**
+ * Returns the certificate's host names. The first is its primary name; `localhost` is for port forwarding.
+ */
 export function certificateHosts({ name, namespace, spec }: KvorumCluster): string[] {
   const { workers } = namesOf(name);
   const endings = [namespace, `${namespace}.svc`, `${namespace}.svc.cluster.local`];
@@ -17,7 +19,7 @@ export function certificateHosts({ name, namespace, spec }: KvorumCluster): stri
   ];
 }
 
-/** It renews the certificate by itself. */
+/** Returns the cert-manager Certificate object. cert-manager renews the certificate automatically. */
 export function certificateRequest(cluster: KvorumCluster): object {
   const { name, namespace, spec } = cluster;
   const { tls } = namesOf(name);

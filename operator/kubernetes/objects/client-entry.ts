@@ -1,6 +1,6 @@
 /**
- * How clients get into the workers' pods: the certificate that they see, and the door of those who may use
- * a pod.
+ * The parts of a worker pod that configure client access: the serving certificate and the loopback
+ * authentication bypass.
  */
 import type { V1Volume, V1VolumeMount } from '@kubernetes/client-node';
 import type { Json } from '../api/api-objects.js';
@@ -17,13 +17,13 @@ export interface EntryParts {
 }
 
 export function entryParts(cluster: KvorumCluster): EntryParts {
-  // It may come later, or not at all: workers look for it.
+  // The Secret may be created later or never. Workers poll for its files.
   const secret = { secretName: namesOf(cluster.name).tls, optional: true, defaultMode: 0o440 };
   return {
     volumes: [{ name: volume, secret }],
     mounts: [{ name: volume, mountPath: folder, readOnly: true }],
     variables: {
-      // Until the operator says otherwise, which takes no restart; nobody is let in before.
+      // The access policy overrides this without a restart, and workers reject clients until it arrives.
       KVORUM_TLS: 'none',
       KVORUM_TLS_CERT: `${folder}/tls.crt`,
       KVORUM_TLS_KEY: `${folder}/tls.key`,

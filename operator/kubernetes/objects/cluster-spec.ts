@@ -1,7 +1,7 @@
 /**
- * What a KvorumCluster asks for, with every default filled in. The API server has checked it against the
- * schema; what it could not check, or what an older schema let through, is told here in sentences instead of
- * being acted upon.
+ * Parses the spec of a KvorumCluster and applies its defaults. The API server has already validated it
+ * against the CRD schema. Problems that the schema cannot detect, or that an older schema allowed, are
+ * collected as messages in `problems`, and such a spec is not applied.
  */
 import type { TargetSpec } from '../../../core/backup/target-spec.js';
 import { defaultLimits, limitProblems } from '../../../core/limits.js';
@@ -46,7 +46,7 @@ export interface IssuerReference {
 
 export interface ClusterSpec {
   workers: number;
-  /** Null where nobody has chosen: as many as workers, up to three. */
+  /** Null selects the default: the number of workers, up to three. */
   replicationFactor: number | null;
   partitions: number;
   image: string;
@@ -60,31 +60,34 @@ export interface ClusterSpec {
   copiesMax: number;
   copyBytesPerSecondMax: number;
   paused: boolean;
-  /** The code by which a person accepts a loss; '' if there is none. */
+  /** The code with which an administrator confirms data loss; '' if unset. */
   acceptLoss: string;
-  /** Names besides localhost by which a pod may be asked over its loopback address. */
+  /** Host names other than localhost that are accepted in requests to a pod's loopback address. */
   allowedHosts: string[];
   allowedOrigins: string[];
   /** The client authentication mode. Defaults to `enforce`. */
   auth: AuthMode;
-  /** What workers write down of requests; null where nobody has chosen. */
+  /** The audit log level of the workers; null if unset. */
   audit: AuditLevel | null;
   /** The client TLS mode. Defaults to `required`. */
   tls: TlsMode;
-  /** By whom cert-manager has the certificate made that clients see; null: the cluster makes it itself. */
+  /** The cert-manager issuer of the serving certificate; null to use the cluster's own CA. */
   issuer: IssuerReference | null;
-  /** Further names by which clients reach the store. */
+  /** Additional subject alternative names for the serving certificate. */
   certificateNames: string[];
-  /** Who may use a worker's pod, by port-forward, needs neither a token nor TLS. */
+  /** Enables the loopback authentication bypass: port-forwarded clients need neither a token nor TLS. */
   localDoor: boolean;
   /**
-   * Where backups go; null if nobody has said. `secret`: with the credentials; '' for the pods' own. `log`:
-   * how often what was written since follows, and for how long it stays.
+   * Backup settings.
+   *
+   * - `target`: the backup target; null if none is configured.
+   * - `secret`: the name of the Secret with the credentials; '' to use the pods' own identity.
+   * - `log`: the log archive's restore point interval and retention period.
    */
   backup: { target: TargetSpec | null; secret: string; log: { everyMs: number; keepMs: number } };
-  /** What gives a worker the right to answer reads. */
+  /** How a primary ensures that reads are linearizable: with a read lease or by quorum confirmation. */
   reads: ReadRight;
-  /** The backup that a new store is made from; null if it begins empty. */
+  /** The backup from which a new cluster is restored; null to start empty. */
   restore: RestoreSource | null;
   pod: PodSettings;
 }
@@ -93,16 +96,21 @@ export interface KvorumCluster {
   namespace: string;
   name: string;
   uid: string;
-  /** Of the ring store, see `core/protocol/run-id.ts`; '' if it is not known. */
+  /** Deployment ID of the ring store (see `core/protocol/run-id.ts`); '' if it is unknown. */
   home: string;
   generation: number;
-  /** It is being deleted: nothing is to be done for it any more. */
+  /** Whether the object is being deleted, in which case it must no longer be reconciled. */
   deleted: boolean;
   spec: ClusterSpec;
   problems: string[];
   status: unknown;
 }
 
+/**
+ * Parses a KvorumCluster. Validation errors are returned in `problems`.
+ *
+ * @param defaultImage - The container image to use if the spec has none.
+ */
 export function parseKvorumCluster(
   object: ApiObject,
   defaultImage: string | null,
@@ -118,7 +126,7 @@ export function parseKvorumCluster(
     home,
     generation: object.metadata?.generation ?? 0,
     deleted: object.metadata?.deletionTimestamp !== undefined,
-    // Plans are also made for a rejected spec, and allocate per worker.
+    // Clamp the count: plans are also computed for a rejected spec, and they allocate memory per worker.
     spec: { ...parsed, workers: Math.min(Math.max(Math.trunc(parsed.workers), 1), workersMax) },
     problems: [...invalidFields(spec), ...problemsOf(parsed)],
     status: checkedStatus(status),
@@ -160,7 +168,7 @@ function parseSpec(spec: Fields, defaultImage: string | null, name: string): Clu
     allowedOrigins: stringsOf(spec.allowedOrigins),
     auth: modeOf(clients.auth, authModes, 'enforce') ?? 'enforce',
     tls: modeOf(clients.tls, tlsModes, 'required') ?? 'required',
-    // `off` would be false in YAML.
+    // The spec uses `none` because YAML would parse `off` as false.
     audit: modeOf(clients.audit === 'none' ? 'off' : clients.audit, auditLevels, 'all'),
     issuer: issuerOf(fieldsOf(clients.issuerRef)),
     certificateNames: stringsOf(clients.names),
@@ -208,7 +216,7 @@ function textsOf(value: unknown): Record<string, string> {
   return Object.fromEntries(entries) as Record<string, string>;
 }
 
-/** How clients get in. */
+/** The authentication and TLS modes of the client port. */
 export interface ClientEntry {
   auth: AuthMode;
   tls: TlsMode;
@@ -225,7 +233,7 @@ export function entryOf({ spec: { auth, tls } }: KvorumCluster): ClientEntry {
   return { auth, tls };
 }
 
-/** The limits by which controller and workers of this cluster run. */
+/** Returns `base` with the overrides from the spec. The controller and the workers both use these limits. */
 export function limitsOfCluster(spec: ClusterSpec, base: Limits): Limits {
   const { heartbeatMs, suspicionMs, replacementDelayMs, copiesMax, copyBytesPerSecondMax } = spec;
   return { ...base, heartbeatMs, suspicionMs, replacementDelayMs, copiesMax, copyBytesPerSecondMax };
@@ -249,8 +257,10 @@ function problemsOf(spec: ClusterSpec): string[] {
 }
 
 /**
- * Where nobody chose a replication factor, fewer workers do not lower it: what has three copies keeps them.
- * `ring`: null while it is not known.
+ * Adds a validation error if the spec has fewer workers than the ring's replication factor. A defaulted
+ * replication factor is never lowered by scaling down: data with three replicas keeps three.
+ *
+ * @param ring - The current ring, or null if it is unknown.
  */
 export function withRing(cluster: KvorumCluster, ring: RingRecord | null): KvorumCluster {
   const { workers, replicationFactor: chosen } = cluster.spec;
@@ -276,7 +286,7 @@ const scales: Record<string, number> = {
   Ei: 2 ** 60,
 };
 
-/** Bytes of a Kubernetes quantity such as 10Gi; null if it is none. */
+/** Parses a Kubernetes quantity such as `10Gi` into bytes. Returns null if it is invalid. */
 export function quantityOf(text: string): number | null {
   const parts = /^(\d+(?:\.\d+)?)([kMGTPE]|[KMGTPE]i)?$/.exec(text);
   const scale = scales[parts?.[2] ?? ''];
@@ -294,7 +304,10 @@ export function ownerReference(cluster: Pick<KvorumCluster, 'name' | 'uid'>): Ow
   };
 }
 
-/** Kept by the workers' volumes: the same again when the cluster is installed anew over them. */
+/**
+ * Returns the cluster ID. It is stored on the workers' volumes, so it must stay the same when the cluster is
+ * reinstalled on them.
+ */
 export function clusterIdOf(cluster: Pick<KvorumCluster, 'namespace' | 'name'>): string {
   return `${cluster.namespace}/${cluster.name}`;
 }

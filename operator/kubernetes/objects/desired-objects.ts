@@ -1,4 +1,4 @@
-/** The objects that a cluster consists of, from what is asked for alone. */
+/** Pure functions that build a cluster's desired Services, PodDisruptionBudget and StatefulSet. */
 import type { V1PodDisruptionBudget, V1Service, V1StatefulSet } from '@kubernetes/client-node';
 import type { ApiObject, Json } from '../api/api-objects.js';
 import { entryOf, ownerReference } from './cluster-spec.js';
@@ -31,9 +31,12 @@ function head(
   return { apiVersion, kind, metadata };
 }
 
-/** Workers tell TLS from plain requests by what comes first. */
+/**
+ * Maps to the same port as HTTP: workers distinguish TLS from plaintext by the first bytes of a connection.
+ */
 const secure = { name: 'https', port: 443, targetPort: 'http', protocol: 'TCP' };
 
+/** Returns the workers' headless Service and the Service for clients. */
 export function desiredServices(cluster: KvorumCluster): DesiredObject[] {
   const names = namesOf(cluster.name);
   const selector = workerSelector(cluster.name);
@@ -45,7 +48,7 @@ export function desiredServices(cluster: KvorumCluster): DesiredObject[] {
         ...head(cluster, 'v1', 'Service', names.workers),
         spec: {
           clusterIP: 'None',
-          // Workers find one another before any of them is ready.
+          // Workers must resolve each other before any of them is ready.
           publishNotReadyAddresses: true,
           selector,
           ports: [
@@ -75,8 +78,8 @@ export function desiredServices(cluster: KvorumCluster): DesiredObject[] {
 }
 
 /**
- * How many workers may be evicted. Kubernetes counts pods that are not ready, and knows nothing of partitions
- * that still lack a copy: while there are some it is none.
+ * Returns the PodDisruptionBudget of the workers. Kubernetes counts only unready pods and is unaware of
+ * under-replicated partitions, so `maxUnavailable` must be 0 while there are any.
  */
 export function desiredBudget(cluster: KvorumCluster, maxUnavailable: 0 | 1): DesiredObject {
   const { workers: name } = namesOf(cluster.name);
@@ -85,7 +88,7 @@ export function desiredBudget(cluster: KvorumCluster, maxUnavailable: 0 | 1): De
     name,
     body: {
       ...head(cluster, 'policy/v1', 'PodDisruptionBudget', name),
-      // A pod that is not ready protects nothing: it may always be moved away.
+      // An unready pod provides no redundancy, so it may always be evicted.
       spec: {
         maxUnavailable,
         selector: { matchLabels: workerSelector(cluster.name) },
@@ -97,7 +100,7 @@ export function desiredBudget(cluster: KvorumCluster, maxUnavailable: 0 | 1): De
 
 export interface StatefulSetFacts {
   replicas: number;
-  /** What new volumes are asked for at: a StatefulSet that exists cannot change it. */
+  /** The size in the claim template, which is immutable in an existing StatefulSet. */
   volumeSize: string;
   volumeClass: string;
   /**
@@ -105,7 +108,7 @@ export interface StatefulSetFacts {
    * new StatefulSet.
    */
   claimLabels?: Record<string, string | undefined> | undefined;
-  /** Null once there is a store. */
+  /** The backup to restore from; null once the cluster has been created. */
   restore: RestoreSource | null;
 }
 
@@ -122,7 +125,7 @@ export function desiredStatefulSet(cluster: KvorumCluster, facts: StatefulSetFac
         replicas: facts.replicas,
         serviceName: names.workers,
         podManagementPolicy: 'Parallel',
-        // When a pod may go is decided here, not by the StatefulSet.
+        // The operator, not the StatefulSet controller, decides when a pod is safe to restart.
         updateStrategy: { type: 'OnDelete' },
         persistentVolumeClaimRetentionPolicy: { whenDeleted: 'Retain', whenScaled: 'Retain' },
         revisionHistoryLimit: 5,

@@ -1,6 +1,6 @@
 /**
- * The template of the workers' pods. What stands here decides when workers are restarted: any change of it is
- * rolled out over all of them, one after another.
+ * Builds the pod template of the workers. Any change to the template triggers a rolling restart of all
+ * workers.
  */
 import type {
   V1Container,
@@ -32,12 +32,12 @@ import { notForVelero } from './velero.js';
 
 const dataDir = '/data';
 const userId = 1000;
-/** Handing the primaries over, going on until nobody sends requests any more, closing the files. */
+/** Time for a worker to hand over its primaries, drain client requests and close its files. */
 const gracePeriodSeconds = 40;
 const lingerSeconds = 5;
-/** How long a pod stays bound to a node that is gone; Kubernetes' own default is 300. */
+/** How long a pod stays bound to an unreachable node. The Kubernetes default is 300 seconds. */
 const nodeLossSeconds = 30;
-/** Of all pods that the operator starts: what the strictest admission asks for. */
+/** Security context of the pods that the operator creates. It meets the restricted Pod Security Standard. */
 export const podSecurity = {
   runAsNonRoot: true,
   runAsUser: userId,
@@ -51,14 +51,18 @@ export const containerSecurity = {
   readOnlyRootFilesystem: true,
   capabilities: { drop: ['ALL'] },
 };
-/** By which a Prometheus without an operator of its own finds the pods. */
+/** Annotations for pod discovery by a Prometheus that runs without the Prometheus Operator. */
 const scrapeAnnotations = {
   'prometheus.io/scrape': 'true',
   'prometheus.io/port': String(opsPort),
   'prometheus.io/path': '/metrics',
 };
 
-/** `restore`: what pods read a backup from; null once there is a store. */
+/**
+ * Returns the pod template of the workers.
+ *
+ * @param restore - The backup that the pods must be able to read; null once the cluster has been created.
+ */
 export function desiredPod(cluster: KvorumCluster, restore: RestoreSource | null): Json<V1PodTemplateSpec> {
   const { spec, name } = cluster;
   const { pod } = spec;
@@ -71,7 +75,7 @@ export function desiredPod(cluster: KvorumCluster, restore: RestoreSource | null
   const mounts = parts.flatMap((part) => part.mounts);
   return {
     metadata: {
-      // Else Velero may copy the files of their volumes, whatever the claims say.
+      // Without this label, Velero may back up the files in the pod's volumes regardless of the PVCs' labels.
       labels: { ...notForVelero, ...pod.labels, ...labelsOf(name, 'worker') },
       annotations: {
         ...scrapeAnnotations,
@@ -92,7 +96,10 @@ export function desiredPod(cluster: KvorumCluster, restore: RestoreSource | null
   };
 }
 
-/** To bring keys back, the Secret may be made while the pods run, and deleted afterwards. */
+/**
+ * Mounts the backup decryption key. For key restores the Secret is optional, so that it can be created while
+ * the pods run and deleted afterwards.
+ */
 function identityOf({ name, spec }: KvorumCluster, restore: RestoreSource | null): BackupParts {
   const secret = restore?.identitySecret ?? '';
   if (secret !== '') return identityParts(secret);
@@ -101,8 +108,9 @@ function identityOf({ name, spec }: KvorumCluster, restore: RestoreSource | null
 }
 
 /**
- * Over nodes and zones, as far as there are any. Zones by affinity: a scheduler leaves all of a pod's spread
- * constraints out of account on nodes that lack the label of one, and many clusters name no zones.
+ * Spreads the pods across nodes and zones on a best-effort basis. Zones use anti-affinity because many
+ * clusters have no zone labels, and the scheduler ignores all of a pod's topology spread constraints on nodes
+ * that lack the label of any of them.
  */
 function placement(name: string, { pod }: ClusterSpec): Json<V1PodSpec> {
   const labelSelector = { matchLabels: workerSelector(name) };
@@ -160,7 +168,7 @@ function container(
       { name: 'peer', containerPort: peerPort, protocol: 'TCP' },
       { name: 'ops', containerPort: opsPort, protocol: 'TCP' },
     ],
-    // Making a large log durable after a crash may take its time.
+    // The startup probe is generous because syncing a large log after a crash can be slow.
     startupProbe: probe('/startupz', 1, 2, 600),
     livenessProbe: probe('/livez', 5, 3, 6),
     readinessProbe: probe('/readyz', 1, 2, 2),
@@ -170,7 +178,7 @@ function container(
   };
 }
 
-/** `variables`: for those who write and read backups. */
+/** Returns the worker's environment. `variables` are the additional ones for writing and reading backups. */
 function environment(cluster: KvorumCluster, variables: Record<string, string>): Json<V1EnvVar>[] {
   const { heartbeatMs, suspicionMs, copiesMax, copyBytesPerSecondMax, reads } = cluster.spec;
   const { allowedHosts, allowedOrigins } = cluster.spec;
@@ -182,7 +190,7 @@ function environment(cluster: KvorumCluster, variables: Record<string, string>):
     KVORUM_PEER_PORT: String(peerPort),
     KVORUM_OPS_PORT: String(opsPort),
     ...clusterKeyParts(cluster.name).variables,
-    // What is allowed, and whether anybody is asked, changes without a restart.
+    // The access policy, including the authentication mode, is delivered at runtime and needs no restart.
     KVORUM_WAIT_FOR_ACCESS: 'true',
     KVORUM_LINGER: `${lingerSeconds}s`,
     KVORUM_LOG_FORMAT: 'json',

@@ -1,31 +1,30 @@
-/** What the objects of a cluster are called, and the labels that they carry. */
+/** Names, labels and ports of a cluster's Kubernetes objects. */
 
 export interface ObjectNames {
   cluster: string;
   /**
-   * Of the StatefulSet, the headless Service and the disruption budget; pods are called
-   * `<workers>-<ordinal>`.
+   * The StatefulSet, the headless Service and the PodDisruptionBudget. Pods are named `<workers>-<ordinal>`.
    */
   workers: string;
-  /** The clients' Service. */
+  /** The Service for clients. */
   service: string;
   ring: string;
   /** The ConfigMap with the last complete spec; see `spec-record.ts`. */
   specRecord: string;
   lease: string;
-  /** Of the Secret. */
+  /** The Secret with the cluster key. */
   clusterKey: string;
-  /** Of the Secret with the certificate that clients see, and of cert-manager's order for it. */
+  /** The Secret with the serving certificate, and the cert-manager Certificate that requests it. */
   tls: string;
-  /** Of the Secret with the authority that signs it, where the cluster has one of its own. */
+  /** The Secret with the cluster's own CA, if it has one. */
   tlsAuthority: string;
-  /** Of the ConfigMap with the certificate that clients have to believe. */
+  /** The ConfigMap with the CA certificate that clients must trust. */
   ca: string;
-  /** Of the pod that hands out the volume with the backups. */
+  /** The server of the backup volume. */
   backups: string;
-  /** And of that with the backup which a new store is made from, where it is another. */
+  /** The server of the volume from which a new cluster is restored, if that is not the backup volume. */
   restored: string;
-  /** Of the Secret with the private key of encrypted backups, for as long as keys are brought back. */
+  /** The Secret with the decryption key for backups. It is needed only during key restores. */
   backupIdentity: string;
 }
 
@@ -36,14 +35,15 @@ export interface ObjectNames {
 export const secureDefaultsAnnotations = { 'kvorum.dev/begun-closed': 'true' } as const;
 /** The maximum of `spec.workers`. It also bounds counts that are read from other objects. */
 export const workersMax = 1_000;
+/** Name of the workers' data volume and of its claim template. */
 export const dataVolume = 'data';
-/** In the Secret with the cluster key. */
+/** The field of the cluster key Secret that contains the keys. */
 export const keysField = 'keys';
 export const peerPort = 7_400;
 export const clientPort = 8_080;
-/** Probes and metrics. */
+/** Port for probes and metrics. */
 export const opsPort = 8_082;
-/** Of a pod that hands out a volume with backups. */
+/** Port of a backup volume server. */
 export const volumePort = 7_410;
 
 export function namesOf(cluster: string): ObjectNames {
@@ -68,18 +68,19 @@ export function workerName(names: ObjectNames, ordinal: number): string {
   return `${names.workers}-${ordinal}`;
 }
 
-/** The ordinal in a pod's name; null if it is none of these workers' pods. */
+/** Returns the ordinal in a worker pod's name, or null if the pod is not a worker of this cluster. */
 export function ordinalOf(names: ObjectNames, pod: string): number | null {
   if (!pod.startsWith(`${names.workers}-`)) return null;
   const text = pod.slice(names.workers.length + 1);
   return /^(0|[1-9]\d*)$/.test(text) && Number(text) < workersMax ? Number(text) : null;
 }
 
+/** Returns the name of a worker's PVC. */
 export function claimName(names: ObjectNames, ordinal: number): string {
   return `${dataVolume}-${workerName(names, ordinal)}`;
 }
 
-/** What never changes of the workers' labels: selectors are made of it. */
+/** Returns the worker labels that selectors use. They must never change. */
 export function workerSelector(cluster: string): Record<string, string> {
   return {
     'app.kubernetes.io/name': 'kvorum',
@@ -99,6 +100,7 @@ export function labelsOf(cluster: string, component: Component): Record<string, 
   };
 }
 
+/** Formats labels as a `labelSelector` query parameter. */
 export function selectorText(labels: Record<string, string>): string {
   return Object.entries(labels)
     .map(([name, value]) => `${name}=${value}`)

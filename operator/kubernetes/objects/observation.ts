@@ -1,5 +1,5 @@
 /**
- * What the planner looks at: the cluster's objects as the watches show them, and what the controller knows.
+ * The planner's input: the cluster's Kubernetes objects from the watch caches, and the controller's state.
  */
 import type {
   ClusterStatus,
@@ -16,13 +16,13 @@ import type { ObjectNames } from './object-names.js';
 
 export interface ControllerFacts {
   status: ClusterStatus;
-  /** Null while there is none, or it has not been read. */
+  /** Null if the ring does not exist or has not been loaded. */
   ring: RingRecord | null;
-  /** There is none for certain. */
+  /** Whether the ring is known not to exist. */
   isRingAbsent: boolean;
-  /** It has had the time to hear from everyone who is there. */
+  /** Whether the controller has had enough time to receive a heartbeat from every running worker. */
   settled: boolean;
-  /** Why it does nothing more until a person has looked; '' if it works. */
+  /** Why the controller has halted and needs an administrator; '' if it is running. */
   stopped: string;
 }
 
@@ -35,27 +35,28 @@ export interface Observation {
   statefulSet: StatefulSet | null;
   pods: readonly Pod[];
   claims: readonly VolumeClaim[];
-  /** By whose pods volumes with backups are handed out. */
+  /** StatefulSets whose pods serve backup volumes. */
   claimServers: readonly StatefulSet[];
   /** Zone label of each node; null if nodes cannot be read. */
   zones: ReadonlyMap<string, string> | null;
-  /** Null while this operator's controller does not run. */
+  /** Null if this operator is not running a controller. */
   controller: ControllerFacts | null;
   /** Why the cluster key cannot be used; '' if it can. */
   keyProblem: string;
   backup: BackupSnapshot;
-  /** Why clients have no certificate to see; '' if they have, or need none. */
+  /** Why there is no usable serving certificate; '' if there is one or none is needed. */
   certificateProblem: string;
-  /** Milliseconds since 1970. */
+  /** Milliseconds since the Unix epoch. */
   wallMs: number;
 }
 
-/** The pod whose restart was decided, written down where every operator sees it. */
+/** Identifies the pod selected for a restart. It is stored in an annotation so that all operators see it. */
 export interface RestartMark {
   pod: string;
   uid: string;
 }
 
+/** Annotation on the StatefulSet that stores the `RestartMark` as `<pod>/<uid>`. */
 export const restartAnnotation = 'kvorum.dev/restarting';
 
 export function restartMarkOf(statefulSet: StatefulSet | null): RestartMark | null {
@@ -63,39 +64,42 @@ export function restartMarkOf(statefulSet: StatefulSet | null): RestartMark | nu
   return pod === undefined || uid === undefined || uid === '' ? null : { pod, uid };
 }
 
-/** Why a pod is not ready that an operator took out of service. */
+/** Reason in the `Ready` condition of a pod that the operator has marked as not ready. */
 export const withdrawnReason = 'KvorumWorkerLost';
 
-/** One worker as all sources together show it. */
+/** The state of one worker, combined from Kubernetes and the controller. */
 export interface WorkerView {
   ordinal: number;
   id: WorkerId;
   pod: Pod | null;
   uid: string;
-  /** Its pod is there, ready, and stays. */
+  /** Whether the pod exists, is ready and is not terminating. */
   podReady: boolean;
-  /** If it is not ready, then because an operator said so: its kubelet has not. */
+  /** Whether the operator, and not the kubelet, marked the pod as not ready. */
   withdrawn: boolean;
   terminating: boolean;
-  /** Its pod was made from an older template; null if that cannot be told now. */
+  /** Whether the pod was created from an older template; null if that cannot be determined yet. */
   outdated: boolean | null;
   worker: WorkerStatus | null;
-  /** The ring names it as voter, learner or primary. */
+  /** Whether the ring lists the worker as a voter, learner or primary of any partition. */
   holds: boolean;
 }
 
 export interface ClusterView {
   names: ObjectNames;
-  /** Ordinals 0 up to the most that is there, wanted, or named by the ring. */
+  /** One entry per ordinal, from 0 to the highest that the StatefulSet requests or the ring references. */
   workers: WorkerView[];
-  /** Replicas that the StatefulSet asks for now; 0 without one. */
+  /** The StatefulSet's current `spec.replicas`; 0 if it does not exist. */
   currentReplicas: number;
-  /** The StatefulSet has taken in what was applied last. */
+  /**
+   * Whether the StatefulSet controller has processed the latest spec, so that `updateRevision` is current.
+   */
   revisionKnown: boolean;
-  /** Seen to be so, each partition: none is settling. */
+  /** Whether every partition is confirmed to be fully replicated. Settling partitions do not count. */
   fullyReplicated: boolean;
 }
 
+/** Combines the observed pods, StatefulSet and controller state into one entry per worker. */
 export function viewOf(observation: Observation): ClusterView {
   const { cluster, statefulSet, pods, controller } = observation;
   const names = namesOf(cluster.name);
@@ -130,7 +134,10 @@ export function viewOf(observation: Observation): ClusterView {
   return { names, workers, currentReplicas, revisionKnown, fullyReplicated };
 }
 
-/** As users are told: a planned change that was made just now has taken nothing away. */
+/**
+ * Returns the partition counts to report to users. Partitions that are settling after a planned change count
+ * as fully replicated, because they have lost no redundancy.
+ */
 export function toldCounts(controller: ControllerFacts | null): PartitionCounts | undefined {
   if (controller === null) return undefined;
   const { settling, fullyReplicated, underReplicated, ...counts } = controller.status.partitions;
@@ -146,7 +153,7 @@ function revisionOf(pod: Pod): string {
   return pod.metadata?.labels?.['controller-revision-hash'] ?? '';
 }
 
-/** Ordinals of the workers that the ring names in any partition. */
+/** Returns the ordinals of the workers that the ring references in any partition. */
 export function holdersOf(names: ObjectNames, ring: RingRecord | null): Set<number> {
   const ids = new Set<WorkerId>();
   for (const { primary, voters, learners } of ring?.partitions ?? []) {

@@ -1,13 +1,13 @@
-/** Why a pod does not come up, as far as Kubernetes says. */
+/** Diagnoses why a pod is not ready, based on its Kubernetes status. */
 import type { ContainerStatus, Pod } from '../api/api-objects.js';
 import type { WorkerView } from './observation.js';
 
-/** Waiting reasons that pass by themselves. */
+/** Container waiting reasons that are part of a normal startup. */
 const passing = new Set(['ContainerCreating', 'PodInitializing']);
-/** How long a pod may be unready before that is called trouble. */
+/** How long a pod may be unready before it is considered broken. */
 const graceMs = 120_000;
 
-/** '' if it works, or may yet. */
+/** Returns why a worker's pod is broken, or '' if it is ready or may still become ready. */
 export function brokenBecause({ pod, podReady }: WorkerView, wallMs: number): string {
   if (pod === null || podReady) return '';
   for (const status of pod.status?.containerStatuses ?? []) {
@@ -21,7 +21,7 @@ export function brokenBecause({ pod, podReady }: WorkerView, wallMs: number): st
   return ms >= graceMs ? `it has not been ready for ${Math.round(ms / 1_000)} s` : '';
 }
 
-/** Its kubelet has seen all its containers end, and none of them runs again. */
+/** Whether the kubelet reports that all of the pod's containers have terminated and none is running again. */
 export function hasEnded({ status }: Pod): boolean {
   const containers = status?.containerStatuses ?? [];
   return (
@@ -49,7 +49,9 @@ function firstLine(text: string): string {
   return (text.split('\n')[0] ?? '').slice(0, 200);
 }
 
-/** Not its age: a pod that has worked for long may miss a probe, and is ready again a moment later. */
+/**
+ * Returns the time since the pod became unready. Its age is unsuitable: an old pod may miss a probe briefly.
+ */
 function unreadyMs(pod: Pod, wallMs: number): number {
   const ready = pod.status?.conditions?.find(({ type }) => type === 'Ready');
   const since = Date.parse(ready?.lastTransitionTime ?? pod.metadata?.creationTimestamp ?? '');

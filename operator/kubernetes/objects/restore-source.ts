@@ -1,6 +1,7 @@
 /**
- * The backup that a new store is made from, and what the workers' pods need to read it. They have that only
- * while there is no store: afterwards the claim and the Secrets may go, and the field may stay.
+ * Parses `spec.restore`: the backup from which a new cluster is restored, and the resources that worker pods
+ * need to read it. Pods reference these only until the cluster has been created. Afterwards the PVC and the
+ * Secrets may be deleted, and the field may remain in the spec.
  */
 import { formatWanted } from '../../../core/backup/wanted-restore.js';
 import type { TargetSpec } from '../../../core/backup/target-spec.js';
@@ -12,11 +13,11 @@ import { fieldsOf } from './untrusted-fields.js';
 export interface RestoreSource {
   /** A `WantedRestore` as JSON. */
   wanted: string;
-  /** Of the volume with the backups; '' if they are elsewhere. */
+  /** Name of the PVC that contains the backups; '' if they are in S3. */
   claimName: string;
-  /** With the credentials; '' for those that backups are made with. */
+  /** Name of the Secret with the credentials; '' to use the credentials of `spec.backup`. */
   secretName: string;
-  /** With the private key of backups that are encrypted; '' for others. */
+  /** Name of the Secret with the decryption key; '' if the backup is not encrypted. */
   identitySecret: string;
 }
 
@@ -25,8 +26,9 @@ function textOf(value: unknown): string {
 }
 
 /**
- * Null if nothing is to be restored. `backupTarget`: of the same cluster, whose volume may be the one that it
- * is restored from: then one pod hands it out for both.
+ * Parses `spec.restore`. Returns null if it specifies no source.
+ *
+ * @param backupTarget - The cluster's `spec.backup.target`. If it uses the same PVC, one pod serves both.
  */
 export function parseRestoreSource(
   value: unknown,
@@ -55,7 +57,7 @@ export function parseRestoreSource(
   };
 }
 
-/** Of the template for the workers' pods: they can read the backup. */
+/** Whether a worker pod spec mounts one of the Secrets of the restore source. */
 export function hasRestoreParts(source: RestoreSource, { volumes = [] }: PodSpec = {}): boolean {
   const own = [source.secretName, source.identitySecret].filter((name) => name !== '');
   return volumes.some(({ secret }) => own.includes(secret?.secretName ?? ''));

@@ -30,7 +30,7 @@ export const emptyRecord: SpecRecord = { uid: '', generation: 0, revision: 0, sp
 
 /** Optional fields whose absence is always accepted. */
 const neverRetained = new Set([
-  // This permits something unsafe.
+  // This field authorizes an unsafe operation.
   'acceptLoss',
   // Every released CRD defines these, so only a user can have removed them.
   ...['replicationFactor', 'image', 'imagePullSecrets', 'storage.className'],

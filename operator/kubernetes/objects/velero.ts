@@ -1,28 +1,30 @@
 /**
- * What Velero is to leave out when it backs up the objects of a Kubernetes cluster, and how to tell what it
- * has brought back. A ring says which disks hold what, and only the newest one is right: an old one over
- * empty disks, or old disks under a new one, has no quorum, or has keys as they were. All of it is made anew
- * from the KvorumCluster, and the data comes from a backup of Kvorum's own.
+ * Velero integration: excludes objects from Velero backups, and detects objects that Velero has restored.
+ *
+ * The ring records which disks store which replicas, and only its latest version is valid. An old ring with
+ * empty disks, or old disks with a new ring, results in lost quorum or stale data. These objects are
+ * therefore recreated from the KvorumCluster, and the data is restored from a Kvorum backup.
  */
 import type { ApiObject } from '../api/api-objects.js';
 
 const excludedLabel = 'velero.io/exclude-from-backup';
 const restoredLabel = 'velero.io/restore-name';
 
-/** For objects that stay out of Velero's backups. */
+/** Labels that exclude an object from Velero backups. */
 export const notForVelero: Readonly<Record<string, string>> = { [excludedLabel]: 'true' };
 
-/** What a person has said of it stays. */
+/** Whether the object has the exclusion label, with any value. A value set by the user is left unchanged. */
 export function isSettledForVelero({ metadata }: ApiObject): boolean {
   return metadata?.labels?.[excludedLabel] !== undefined;
 }
 
+/** Status message for a backup or restore object that Velero has restored. */
 export const broughtBackText =
   'Velero brought this object back, and it is not carried out a second time: make a new one if it shall be.';
 
 /**
- * Velero restores no status. So an order that was carried out long ago looks new, and old values would be
- * written over those of today.
+ * Whether Velero restored the object and it has no status. Velero does not restore statuses, so a request
+ * that completed long ago looks new, and running it again could overwrite current values with old ones.
  */
 export function isBroughtBack(object: ApiObject): boolean {
   const { phase } = ((object as { status?: unknown }).status ?? {}) as { phase?: unknown };

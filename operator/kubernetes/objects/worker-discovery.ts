@@ -1,7 +1,6 @@
 /**
- * Who the workers are and where, for the controller. Addresses are the pods' own: a pod that was made anew
- * has another one within the second that Kubernetes tells it, while its name goes on resolving to the old one
- * for as long as caches keep it.
+ * Builds the controller's list of expected workers and their addresses. It uses pod IPs instead of DNS names:
+ * Kubernetes reports the IP of a recreated pod within a second, while DNS caches keep returning the old one.
  */
 import { replicationFactorOf } from '../../../core/ring/replication-factor.js';
 import type { Member, WorkerId } from '../../../core/ring/ring-record.js';
@@ -11,8 +10,10 @@ import { entryOf } from './cluster-spec.js';
 import { clientPort, peerPort, workerName } from './object-names.js';
 import type { ClusterView, Observation } from './observation.js';
 
+/** The desired state of a worker: stay, restart or be removed. */
 export type Wish = WorkerExpectation['wish'];
 
+/** Returns the expected workers with the ordinals from 0 to `count - 1`. */
 export function expectedWorkers(
   observation: Observation,
   view: ClusterView,
@@ -43,9 +44,9 @@ export function expectedWorkers(
 }
 
 /**
- * The zone of a pod's node where the cluster has at least as many zones as there are replicas; else the node
- * itself, since two replicas on one node would be worse than two in one zone. Null for a pod that is on no
- * node yet.
+ * Returns a function that maps a pod to its failure domain, or to null if it is not scheduled yet. The domain
+ * is the node's zone if there are at least as many zones as replicas. Otherwise it is the node, because two
+ * replicas on one node would be worse than two in one zone.
  */
 function zonesOf({ zones, cluster, controller }: Observation): (pod: Pod | null) => string | null {
   const distinct = new Set([...(zones?.values() ?? [])].filter((zone) => zone !== ''));

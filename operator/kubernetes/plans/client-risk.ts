@@ -1,11 +1,11 @@
-/** What somebody could do who reaches the clients' port, and how a person changes that. */
+/** Describes how the client port is insecure, and how to secure it, for the `Secured` condition. */
 import { accessStatusOf } from '../access/access-status.js';
 import { entryOf } from '../objects/cluster-spec.js';
 import type { Observation } from '../objects/observation.js';
 
 const howTo = "docs/security.md, 'Enable authentication and TLS on an existing cluster', has the steps";
 
-/** Null if clients need a token and TLS. */
+/** Returns the most serious security risk of the client port, or null if it requires both a token and TLS. */
 export function clientRisk({
   cluster,
   certificateProblem,

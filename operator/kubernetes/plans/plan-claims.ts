@@ -1,4 +1,7 @@
-/** Which volumes with backups are handed out now: that of the target, and of a restore until it is done. */
+/**
+ * Plans the backup volume servers: one for the backup target, and one for a restore source until the restore
+ * is complete.
+ */
 import { desiredClaimObjects, servedClaims } from '../objects/backup-claims.js';
 import type { DesiredObject } from '../objects/desired-objects.js';
 import { namesOf } from '../objects/object-names.js';
@@ -12,11 +15,11 @@ export function planClaims({ cluster, controller, claimServers }: Observation): 
   const isRestored = controller !== null && controller.ring !== null;
   const isUnknown = controller === null || (controller.ring === null && !controller.isRingAbsent);
   const claimName = restore?.claimName ?? '';
-  // One claim for both has one pod.
+  // If both use the same PVC, one pod serves it.
   const isShared = [...wanted.values()].includes(claimName);
   if (claimName !== '' && !isShared && !isRestored) wanted.set(names.restored, claimName);
   const served = servedClaims(wanted, claimServers);
-  // While nobody knows whether there is a store, it stays as it is.
+  // Leave the restore source's server unchanged while it is unknown whether a ring exists.
   const known = served.filter(({ name }) => name !== names.restored || !isUnknown);
   return known.flatMap((claim) => desiredClaimObjects(cluster, claim));
 }

@@ -1,7 +1,7 @@
 /**
- * From what is seen to what is to be done, all at once and for one moment: the same observation gives the
- * same plan. What has been begun is seen in the objects and in the ring, so whoever goes on needs no memory
- * of it.
+ * Computes the complete plan for a cluster from one observation. Planning is pure: the same observation
+ * yields the same plan. Operations in progress are visible in the Kubernetes objects and the ring, so an
+ * operator that takes over needs no other state.
  */
 import type { WorkerId } from '../../../core/ring/ring-record.js';
 import type { WorkerExpectation } from '../../ports.js';
@@ -31,13 +31,13 @@ export interface ClusterPlan {
   scale: ScalePlan;
   rollout: RolloutPlan;
   growth: Growth[];
-  /** Volumes that Velero would take along. */
+  /** Names of the PVCs that lack the Velero exclusion label. */
   claimsToLabel: string[];
   lostVolumes: LostVolume[];
   withdrawals: Withdrawal[];
   expected: WorkerExpectation[];
   supportingObjects: DesiredObject[];
-  /** Null if the StatefulSet is to stay as it is. */
+  /** The StatefulSet to apply; null to leave it unchanged. */
   statefulSet: DesiredObject | null;
 }
 
@@ -50,7 +50,7 @@ export function planCluster(observation: Observation): ClusterPlan {
   const isBlocked = observation.isSuspended || observation.keyProblem !== '';
   const frozen = paused || cluster.deleted || cluster.problems.length > 0 || isBlocked;
   const rollout = planRollout(observation, view, scale.leaving);
-  // Until it has heard from everyone, the controller's silence about a worker says nothing.
+  // Until the controller has settled, a missing heartbeat does not mean that a worker is down.
   if (frozen || controller?.settled !== true) rollout.steps = [];
   const count = Math.max(view.currentReplicas, scale.replicas, podCount(observation, view));
   const wishes = new Map<WorkerId, Wish>();
@@ -67,7 +67,7 @@ export function planCluster(observation: Observation): ClusterPlan {
     growth: frozen ? [] : planGrowth(observation),
     claimsToLabel: frozen ? [] : unsettledClaims(observation),
     lostVolumes: frozen ? [] : planLostVolumes(observation, view),
-    // Part of the failover, which goes on while all else is frozen.
+    // This is part of failover, so it continues while other changes are frozen.
     withdrawals: planWithdrawals(observation, view),
     expected: expectedWorkers(observation, view, count, wishes),
     supportingObjects: [
@@ -79,20 +79,21 @@ export function planCluster(observation: Observation): ClusterPlan {
 }
 
 /**
- * One worker may be evicted, and none while partitions lack copies: whoever empties nodes waits for that. It
- * goes on while all else is frozen, or evictions would be refused for longer than there is a reason.
+ * Returns the PodDisruptionBudget to apply, if any. It allows one eviction, or none while partitions are
+ * under-replicated, which makes node drains wait. It is updated even while other changes are frozen;
+ * otherwise evictions would stay blocked after recovery.
  */
 function budgetOf({ cluster, controller, statefulSet }: Observation, frozen: boolean): DesiredObject[] {
   if (statefulSet === null) return frozen ? [] : [desiredBudget(cluster, 1)];
   const counts = toldCounts(controller);
-  // While nobody knows it stays as it is.
+  // Leave the budget unchanged while the replication state is unknown.
   if (controller?.settled !== true || counts === undefined || counts.total === 0) return [];
   return [desiredBudget(cluster, counts.fullyReplicated === counts.total ? 1 : 0)];
 }
 
 /**
- * Counts those that are ending too: as long as a removed worker runs, clients may still come to it, and it
- * can only help them while the others speak with it.
+ * Returns the highest pod ordinal plus one, including terminating pods. Clients can reach a removed worker
+ * for as long as it runs, and it can serve them only while the other workers still communicate with it.
  */
 function podCount({ pods }: Observation, { names }: ClusterView): number {
   return Math.max(0, ...pods.map((pod) => (ordinalOf(names, nameOf(pod)) ?? -1) + 1));

@@ -1,8 +1,8 @@
 /**
- * Volumes that went with their node. A disk in a node that has been taken out of the cluster is never seen
- * again, yet a pod that is bound to it waits for that node alone: it is given a new volume, which is filled
- * from the other workers. That happens only where nothing hangs on the old one: every partition has its
- * majority without it.
+ * Plans the replacement of local volumes whose node has been removed from the Kubernetes cluster. Such a disk
+ * never returns, but a pod that is bound to it stays unschedulable. The pod gets a new volume, and its
+ * replicas are rebuilt from the other workers. This is done only if every partition has a quorum without the
+ * old volume.
  */
 import type { NodeSelectorTerm, Volume, VolumeClaim } from '../api/api-objects.js';
 import { nameOf, uidOf } from '../api/api-objects.js';
@@ -18,8 +18,8 @@ export interface LostVolume {
 }
 
 /**
- * Set by the scheduler on claims whose volume is made when their pod first gets a node. A disk in the network
- * has it too: what the volume itself says is looked at before its claim is deleted.
+ * Set by the scheduler on PVCs that are provisioned when their pod is first scheduled. PVCs of network disks
+ * have it too, so the PersistentVolume's node affinity is checked before the PVC is deleted.
  */
 const nodeAnnotation = 'volume.kubernetes.io/selected-node';
 const graceMs = 15_000;
@@ -38,7 +38,7 @@ export function planLostVolumes(observation: Observation, view: ClusterView): Lo
   });
 }
 
-/** Whether the volume can be used in this node alone. Disks in the network name a zone, or nothing. */
+/** Whether the volume's node affinity restricts it to `node`. Network disks specify a zone or no affinity. */
 export function isDiskIn(node: string, { spec }: Volume): boolean {
   const terms = spec?.nodeAffinity?.required?.nodeSelectorTerms ?? [];
   const names = (value: string) =>
@@ -54,7 +54,7 @@ function nodeOf(claim: VolumeClaim): string {
   return claim.metadata?.annotations?.[nodeAnnotation] ?? '';
 }
 
-/** On no node, for a while, and its worker speaks to nobody. */
+/** Whether the pod has been unscheduled for at least `graceMs` and its worker is unreachable. */
 function isStranded({ pod, terminating, worker }: WorkerView, wallMs: number): boolean {
   if (pod === null || terminating || (pod.spec?.nodeName ?? '') !== '') return false;
   if (worker !== null && worker.state !== 'lost' && worker.state !== 'starting') return false;

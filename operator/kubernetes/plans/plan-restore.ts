@@ -1,6 +1,7 @@
 /**
- * Whether the workers' pods see the backup that the store is to be made from: until there is a store. While
- * nobody knows whether there is one, they stay as they are, since each change restarts them all.
+ * Decides whether the worker pods get access to the restore source, which they need until the cluster has
+ * been created. While it is unknown whether a ring exists, the template is left unchanged, because each
+ * change restarts all pods.
  */
 import type { Observation } from '../objects/observation.js';
 import { hasRestoreParts } from '../objects/restore-source.js';

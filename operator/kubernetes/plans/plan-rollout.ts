@@ -1,15 +1,15 @@
 /**
- * Which worker is restarted next, for a new image or other settings. One at a time, and none while anything
- * else is wrong:
+ * Plans the rolling restart of workers after a change of the image or settings. Workers are restarted one at
+ * a time, and only while the rest of the cluster is healthy:
  *
- *   none --(one is outdated, all ready and level)--> marked --(it leads nothing, all is level)--> pod deleted
- *     ^                                                                                                    |
- *     +------------------------- the new pod is ready, its worker is level ---------------------------------+
+ *   idle --(a pod is outdated; all ready and in sync)--> selected --(no primaries; in sync)--> pod deleted
+ *     ^                                                                                             |
+ *     +------------------------- the new pod is ready and its worker is in sync --------------------+
  *
- * The mark is an annotation of the StatefulSet, written under its resourceVersion: two operators, or one that
- * was killed and begins anew, agree on one pod by it. A pod that does not become ready leaves everything as
- * it is. Once a corrected template makes it the outdated one, it is replaced at once: what serves nothing
- * needs no turn.
+ * The selected pod is stored in an annotation on the StatefulSet, written conditionally on its
+ * resourceVersion, so concurrent or restarted operators agree on one pod. If a new pod does not become ready,
+ * the rollout stalls. Once a corrected template makes that pod outdated, it is replaced immediately, because
+ * a pod that is down need not wait for the others.
  */
 import { awaitedBeforeRestart } from '../../../core/control/status/restart-safety.js';
 import type { WorkerId } from '../../../core/ring/ring-record.js';
@@ -23,15 +23,15 @@ export type RolloutStep =
   | { type: 'deletePod'; id: WorkerId; uid: string; resourceVersion: string; reason: string };
 
 export interface RolloutPlan {
-  /** In whose turn it is. */
+  /** The worker that is being restarted, if any. */
   restarting: WorkerId | null;
-  /** It is to give up its primaries. */
+  /** Whether that worker should hand over its primaries. */
   wishRestart: boolean;
   steps: RolloutStep[];
   outdated: WorkerId[];
-  /** What it waits for, as a sentence without its end; '' if nothing is to be done. */
+  /** The condition that the rollout is waiting for, as a message fragment; '' if there is nothing to do. */
   awaited: string;
-  /** A new pod does not work: nothing goes on until somebody acts. */
+  /** Whether a new pod is broken, which stalls the rollout until an administrator intervenes. */
   stuck: boolean;
 }
 
@@ -93,7 +93,7 @@ function followMark(
   else plan.awaited = missing;
 }
 
-/** The pod that is to go is still there. */
+/** Plans the next step while the pod selected for the restart still exists. */
 function finishOld(
   mark: RestartMark,
   worker: WorkerView,
@@ -138,7 +138,8 @@ function chooseNext(
     plan.awaited = missing === '' ? `${leaving.join(', ')} to be drained` : missing;
     return;
   }
-  // Fewest primaries first: by the time that the others' turn comes, theirs have somewhere new to go.
+  // Restart the worker with the fewest primaries first, so that the others can hand theirs to an updated
+  // worker.
   const [next] = poor === undefined ? [...candidates].sort(inOrder) : [poor];
   if (next === undefined) return;
   plan.restarting = next.id;
@@ -160,13 +161,15 @@ function deletion(worker: WorkerView): RolloutStep {
   return { type: 'deletePod', id: worker.id, uid: worker.uid, resourceVersion, reason };
 }
 
-/** It serves nobody, so nothing is lost with its pod. Two must say so: the controller, and its kubelet. */
+/**
+ * Whether the worker is down, so that deleting its pod is safe. The controller and the kubelet must agree.
+ */
 function isDown({ podReady, withdrawn, terminating, worker }: WorkerView): boolean {
   if (podReady || withdrawn || terminating) return false;
   return worker === null || worker.state === 'lost' || worker.state === 'starting';
 }
 
-/** Why the pod may not go yet; '' if it may. */
+/** Returns the condition that must be met before the pod can be deleted, or '' if it can be deleted now. */
 function whatKeeps(worker: WorkerView, view: ClusterView, members: readonly WorkerView[]): string {
   const missing = whatIsMissing(view, without(worker, members));
   if (missing !== '') return missing;
@@ -174,7 +177,9 @@ function whatKeeps(worker: WorkerView, view: ClusterView, members: readonly Work
   return primaries === 0 ? '' : `${worker.id} to hand over ${primaries} primaries`;
 }
 
-/** What is not as it should be, apart from outdated pods; '' if all is well. */
+/**
+ * Returns the first unmet health condition of `workers`, ignoring outdated pods, or '' if all are healthy.
+ */
 function whatIsMissing(view: ClusterView, workers: readonly WorkerView[]): string {
   for (const { id, pod, podReady, terminating } of workers) {
     if (pod === null) return `a pod of ${id}`;

@@ -1,7 +1,6 @@
 /**
- * How many workers the StatefulSet is to have, and which are to go. It shrinks only by workers that hold
- * nothing; those that still do are asked to be drained first. Where it is not known who holds what, nothing
- * goes.
+ * Plans the size of the StatefulSet and the workers to remove. It scales down only past workers that have no
+ * replicas; the others are drained first. While the replica placement is unknown, no worker is removed.
  */
 import type { WorkerId } from '../../../core/ring/ring-record.js';
 import { nameOf } from '../api/api-objects.js';
@@ -10,12 +9,12 @@ import { holdersOf, viewOf } from '../objects/observation.js';
 import type { ClusterView, Observation } from '../objects/observation.js';
 
 export interface ScalePlan {
-  /** Workers asked for; never fewer than replicas of a partition. */
+  /** The desired number of workers; never less than the replication factor. */
   wanted: number;
   replicas: number;
-  /** Fewer than now: who holds what must be read anew before it is done. */
+  /** Whether this is a scale-down, which requires reloading the ring before it is applied. */
   shrinks: boolean;
-  /** To be drained. */
+  /** The workers to drain. */
   leaving: WorkerId[];
 }
 
@@ -26,15 +25,16 @@ export function planScale(observation: Observation, view: ClusterView = viewOf(o
   const ring = controller?.ring ?? null;
   let needed = wanted;
   if (ring !== null) for (const ordinal of holdersOf(names, ring)) needed = Math.max(needed, ordinal + 1);
-  // Somebody may hold something: everyone that is there stays, and everyone with a volume is brought back.
+  // Without a ring, any worker may have replicas: keep all existing ones, and start one for every existing
+  // PVC.
   else needed = Math.max(needed, currentReplicas, statefulSet === null ? volumeCount(observation, view) : 0);
-  // Those that hold nothing any more too, as long as they are there: nothing is to be given to them again.
+  // Include drained workers for as long as they exist, so that they are not assigned new replicas.
   const there = Math.max(needed, currentReplicas);
   const leaving = Array.from({ length: there - wanted }, (_, index) => workerName(names, wanted + index));
   return { wanted, replicas: needed, shrinks: needed < currentReplicas, leaving };
 }
 
-/** Left by an installation before this one. */
+/** Returns the number of workers needed to cover the PVCs of a previous installation. */
 function volumeCount({ claims }: Observation, { names }: ClusterView): number {
   const ordinals = claims.map((claim) => {
     const name = nameOf(claim);

@@ -1,7 +1,6 @@
 /**
- * The status of a KvorumCluster: one phase in words, one sentence that says what is awaited, and conditions
- * for whoever waits for one of them. Everything follows from what is seen now, except for when a condition
- * last changed.
+ * Builds the status of a KvorumCluster: a phase, a message that describes what it is waiting for, and
+ * conditions. Everything except the conditions' transition times is derived from the current observation.
  */
 import { noPartitions } from '../../../core/control/status/cluster-status.js';
 import type { PartitionCounts } from '../../../core/control/status/cluster-status.js';
@@ -13,7 +12,7 @@ import { toldCounts } from '../objects/observation.js';
 import { selectorText, workerSelector } from '../objects/object-names.js';
 import { fieldsOf, limitDepth } from '../objects/untrusted-fields.js';
 
-/** The fields that the definition has: another one would be dropped by the API server, and written again. */
+/** The counts that the CRD defines. The API server would prune any other field, causing endless rewrites. */
 type ToldCounts = Omit<PartitionCounts, 'settling' | 'fewCopies'>;
 
 export interface KvorumClusterStatus {
@@ -31,7 +30,7 @@ export interface KvorumClusterStatus {
   conditions: Required<Condition>[];
 }
 
-/** Null while nothing can be said that is better than what stands there. */
+/** Returns the new status, or null to keep the existing one while the controller has not settled. */
 export function planStatus(facts: StatusFacts): KvorumClusterStatus | null {
   const { observation, view, scale } = facts;
   const { cluster, controller } = observation;
@@ -77,7 +76,7 @@ function conditionsOf(cluster: KvorumCluster, text: StatusText, wallMs: number):
   });
 }
 
-/** Whether writing it would tell anybody nothing new. */
+/** Whether two statuses are equal, ignoring the order of their fields. */
 export function sameStatus(status: object, before: unknown): boolean {
   return canonical(status) === canonical(before);
 }

@@ -1,6 +1,6 @@
 /**
- * Which volumes are to grow. The StatefulSet's own template cannot change, so new volumes grow right after
- * they are made.
+ * Plans volume expansion. The StatefulSet's claim template is immutable, so new volumes are created at the
+ * original size and expanded immediately afterwards.
  */
 import { nameOf } from '../api/api-objects.js';
 import type { VolumeClaim } from '../api/api-objects.js';
@@ -8,6 +8,7 @@ import { quantityOf } from '../objects/cluster-spec.js';
 import type { Observation } from '../objects/observation.js';
 import { isSettledForVelero } from '../objects/velero.js';
 
+/** The expansion of one PVC. The sizes are Kubernetes quantities. */
 export interface Growth {
   claim: string;
   from: string;
@@ -26,12 +27,12 @@ export function planGrowth({ claims, cluster }: Observation): Growth[] {
   });
 }
 
-/** Of which nobody has said whether Velero is to take them along. */
+/** Returns the names of the PVCs that lack the Velero exclusion label. */
 export function unsettledClaims({ claims }: Observation): string[] {
   return claims.filter((claim) => !isSettledForVelero(claim)).map(nameOf);
 }
 
-/** Of volumes that are larger than what is asked for, in sentences: they stay so. */
+/** Returns a message for each volume that is larger than the spec requests. Volumes are never shrunk. */
 export function largerThanAsked({ claims, cluster }: Observation): string[] {
   const { size } = cluster.spec.storage;
   const wanted = quantityOf(size) ?? Infinity;
@@ -46,7 +47,7 @@ function requestOf(claim: VolumeClaim): string {
   return claim.spec?.resources?.requests?.storage ?? '';
 }
 
-/** Volumes that were asked to grow and have not yet. */
+/** Returns the names of the PVCs whose requested expansion has not completed. */
 export function growing({ claims }: Observation): string[] {
   return claims
     .filter((claim) => {

@@ -1,8 +1,8 @@
 /**
- * Pods that clients are not to be sent to any more. Kubernetes notices the loss of a node after some forty
- * seconds, and until then sends every new connection to the pods on it too; the controller knows of it after
- * two or three. The pod's condition Ready is set to False, as Kubernetes' own node controller does it later.
- * If the node's kubelet lives and sees it otherwise, it puts that right within seconds, without the operator.
+ * Plans which pods to mark as not ready, so that Services stop routing clients to them. Kubernetes takes
+ * about 40 seconds to detect a node failure and keeps routing connections to its pods until then; the
+ * controller detects it in 2 to 3 seconds. The operator sets the pod's `Ready` condition to False, as the
+ * node controller would later. If the kubelet is alive and disagrees, it reverts the change within seconds.
  */
 import { nameOf } from '../api/api-objects.js';
 import type { Condition } from '../api/api-objects.js';
@@ -12,14 +12,15 @@ import type { ClusterView, Observation } from '../objects/observation.js';
 export interface Withdrawal {
   pod: string;
   resourceVersion: string;
-  /** All conditions of the pod. */
+  /** The pod's complete list of conditions, with `Ready` updated. */
   conditions: Condition[];
 }
 
 export function planWithdrawals({ controller, wallMs }: Observation, view: ClusterView): Withdrawal[] {
   if (controller?.settled !== true || controller.ring === null) return [];
   const reached = view.workers.filter(({ worker }) => worker !== null && isReached(worker.state));
-  // Who reaches fewer than half is more likely to be cut off than to be the last that is well.
+  // If fewer than half of the workers are reachable, the operator itself is probably the one that is
+  // partitioned.
   if (2 * reached.length < view.workers.length) return [];
   return view.workers.flatMap(({ pod, podReady, worker }) => {
     if (pod === null || !podReady || worker?.state !== 'lost') return [];

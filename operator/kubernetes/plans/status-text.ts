@@ -1,6 +1,6 @@
 /**
- * What is going on in a cluster, in words: the most urgent thing is the phase, each condition has its own
- * sentence.
+ * Derives the human-readable phase, message and conditions of a KvorumCluster. The phase reflects the most
+ * urgent state, and each condition has its own message.
  */
 import { permanentFailureIn } from '../../../core/backup/restore-message.js';
 import { noPartitions } from '../../../core/control/status/cluster-status.js';
@@ -19,7 +19,9 @@ export interface StatusFacts {
   view: ClusterView;
   scale: ScalePlan;
   rollout: RolloutPlan;
-  /** What the API server refused, in sentences: volumes that cannot grow, objects that it does not take. */
+  /**
+   * Messages about changes that could not be applied, such as rejected objects and failed volume expansions.
+   */
   refusals: readonly string[];
 }
 
@@ -46,7 +48,7 @@ export interface StatusText {
 
 interface PhaseText {
   phase: string;
-  /** One word, for a condition. */
+  /** Single-word reason, for use in a condition. */
   reason: string;
   message: string;
   progresses: boolean;
@@ -67,7 +69,7 @@ export function statusText(facts: StatusFacts): StatusText {
     phase: phaseText.phase,
     message: phaseText.message,
     conditions: [
-      // What Helm and other tools wait for that know nothing of this kind.
+      // Helm and other generic tools wait for this condition.
       readiness(facts, phaseText, upgrading),
       availability(facts),
       observation.cluster.spec.paused && !phaseText.progresses
@@ -150,12 +152,15 @@ function noKeyText({ keyProblem }: Observation): string {
   return `No workers are started or restarted until the cluster key is available: ${keyProblem}`;
 }
 
-/** What was asked for is there, and the loss of a worker may cost data, or writes, all the same. */
+/** Describes a low replication factor: the spec is met, but losing a worker may lose data or block writes. */
 function fewCopiesText({ replicationFactor }: RingRecord): string {
   return `each is kept by ${replicationFactor === 1 ? '1 worker' : `${replicationFactor} workers`} only`;
 }
 
-/** It takes no part yet. One that was there before counts as lost until its new pod's process is heard. */
+/**
+ * Whether the worker is still joining and has no replicas. A worker that existed before is reported as `lost`
+ * until its new pod sends a heartbeat, so a new pod that is not broken counts as joining.
+ */
 function isComing(view: WorkerView, wallMs: number): boolean {
   const { holds, worker, pod, terminating } = view;
   if (holds) return false;
@@ -216,8 +221,8 @@ function upgradeSentence({ rollout, view, observation }: StatusFacts): string {
 }
 
 /**
- * Everything is as it was asked for: what Helm and others wait for, who know nothing of this kind's own
- * conditions.
+ * Returns the `Ready` condition, which is true when the cluster fully matches its spec. Helm and other tools
+ * that do not know the Kvorum-specific conditions wait for it.
  */
 function readiness(facts: StatusFacts, phaseText: PhaseText, upgrading: boolean): StatusCondition {
   const { view, scale } = facts;
@@ -266,7 +271,7 @@ function replication({ observation }: StatusFacts): StatusCondition {
   };
 }
 
-/** Who can get at the data: by the peer ports, or as a client. */
+/** Returns the `Secured` condition, which covers both the peer port and the client port. */
 function security(observation: Observation): StatusCondition {
   const { pods, keyProblem } = observation;
   const open = (reason: string, message: string): StatusCondition => {
@@ -285,7 +290,9 @@ function security(observation: Observation): StatusCondition {
   return { type: 'Secured', status: 'True', reason: 'Closed', message };
 }
 
-/** Nothing depends on it, so it makes nothing degraded. */
+/**
+ * Returns the `BackupHealthy` condition. Serving does not depend on backups, so it never affects `Degraded`.
+ */
 function backups({ cluster, backup: { state, text } }: Observation): StatusCondition {
   if (cluster.spec.backup.target === null) {
     const message = 'No backups are made: spec.backup.target is not set';
@@ -296,7 +303,7 @@ function backups({ cluster, backup: { state, text } }: Observation): StatusCondi
   return { type: 'BackupHealthy', status, reason: reasons[state], message: text };
 }
 
-/** What a person should know of, the gravest first. */
+/** Returns the most serious problem, for the `Degraded` condition, or null if there is none. */
 function troubleOf(facts: StatusFacts): { reason: string; message: string } | null {
   const { observation, view, rollout, refusals } = facts;
   const { cluster, controller } = observation;

@@ -1,6 +1,6 @@
 /**
- * Brings back the keys that KvorumRestores ask for, one after the other. Only the active operator does; one
- * that takes over goes on from what the status says.
+ * Reconciler for KvorumRestore objects. Runs the requested key restores one at a time. It runs only in the
+ * active operator; after an operator failover, a restore resumes from the progress in its status.
  */
 import type { TargetSpec } from '../../../core/backup/target-spec.js';
 import type { KeyRestores } from '../../backup/key-restores.js';
@@ -22,9 +22,9 @@ import type { KvorumRestore, RestoreStatus } from './restore-objects.js';
 
 export interface RestoreKeeperOptions extends ObjectRoundsOptions {
   cluster: string;
-  /** Of the controller that runs now; null if none does. */
+  /** Returns the `KeyRestores` of the running controller, or null if no controller is running. */
   restores: () => KeyRestores | null;
-  /** Of the cluster: where its backups are, and under which name. Null if it says nothing. */
+  /** Returns the cluster's backup target and cluster ID, or null if it has no target. */
   source: () => { target: TargetSpec; store: string } | null;
   tell: TellEvent;
 }
@@ -33,7 +33,7 @@ const noTarget = 'The KvorumCluster names no target: set spec.backup.target.';
 
 export class RestoreKeeper {
   private readonly rounds: ObjectRounds<'kvorumrestores'>;
-  /** Whose end was written: the view of the objects lags behind. */
+  /** UIDs of restores whose final status was written. Prevents a rerun while the watch cache lags. */
   private readonly written = new Set<string>();
 
   constructor(private readonly options: RestoreKeeperOptions) {
@@ -55,10 +55,10 @@ export class RestoreKeeper {
     const all = this.rounds.all('kvorumrestores').map(parseRestore);
     const own = all.filter((restore) => restore.cluster === cluster && !this.written.has(restore.uid));
     const { busyWith } = running;
-    // Whoever deletes the object wants no more of it.
+    // Deleting the object cancels the restore.
     if (busyWith !== null && !own.some(({ uid }) => uid === busyWith)) running.cancel();
     for (const restore of own) if (!isOver(restore)) await this.follow(restore, running);
-    // One that is over, and whose status could not be written, is in nobody's way.
+    // Skip finished restores, so that a failed status write does not block the next one.
     const next = nextRestore(own.filter(({ uid }) => running.progress(uid) === null));
     if (next !== null && running.busyWith === null) await this.begin(next, running);
   }
@@ -96,7 +96,7 @@ export class RestoreKeeper {
     await this.follow(restore, running);
   }
 
-  /** Answers whether it is as it should be. */
+  /** Writes the status if it has changed. Returns false if the write failed. */
   private async write(restore: KvorumRestore, status: Partial<RestoreStatus>): Promise<boolean> {
     const known = restore.status as Record<string, unknown>;
     const isEqual = ([name, value]: [string, unknown]) =>

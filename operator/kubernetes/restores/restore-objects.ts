@@ -1,4 +1,4 @@
-/** KvorumRestore as the API server has it, and what its status says. */
+/** Parses KvorumRestore objects and builds their status. */
 import { noKeys } from '../../../core/backup/key-restore-message.js';
 import type { KeyCounts } from '../../../core/backup/key-restore-message.js';
 import { restoredTexts } from '../../../platform/restore/restored-text.js';
@@ -15,10 +15,10 @@ export type RestorePhase = 'Pending' | 'Running' | 'Done' | 'Failed';
 export interface RestoreStatus extends KeyCounts {
   phase: RestorePhase;
   message: string;
-  /** The backup that it comes from, and the instant that this shows. */
+  /** ID of the source backup. `instant` is the recovery point being restored. */
   backup: string;
   instant: string | null;
-  /** Of the partitions of the backup. */
+  /** Completed partitions out of the backup's total, such as `12/256`. */
   progress: string;
   startedAt: string | null;
   endedAt: string | null;
@@ -30,14 +30,14 @@ export interface KvorumRestore {
   uid: string;
   cluster: string;
   createdAtMs: number;
-  /** The cluster that was backed up; '' for this one. */
+  /** ID of the source cluster; '' for this cluster. */
   store: string;
   backup: string;
   atMs: number | null;
   prefix: string;
   existing: 'keep' | 'replace';
   isDryRun: boolean;
-  /** By Velero: it was carried out before. */
+  /** Whether Velero restored this object, which means that the restore already ran. */
   isBroughtBack: boolean;
   /** Why the spec is invalid; '' if it is valid. */
   problem: string;
@@ -67,7 +67,10 @@ export function parseRestore(object: ApiObject): KvorumRestore {
   };
 }
 
-/** The default of each of these fields restores more, or other, data than the user asked for. */
+/**
+ * Validates the fields whose default would restore more or different data than requested. Returns '' if
+ * valid.
+ */
 function problemOf({ store = '', backup = '', prefix = '', at, dryRun = false }: Fields): string {
   const [invalid] =
     Object.entries({ store, backup, prefix }).find(([, text]) => typeof text !== 'string') ?? [];
@@ -77,17 +80,21 @@ function problemOf({ store = '', backup = '', prefix = '', at, dryRun = false }:
   return typeof dryRun === 'boolean' ? '' : 'spec.dryRun must be true or false';
 }
 
+/** Whether the restore is in a terminal phase. */
 export function isOver({ status }: KvorumRestore): boolean {
   return status.phase === 'Done' || status.phase === 'Failed';
 }
 
-/** The oldest that is not over: whoever was at it before has left it there. */
+/**
+ * Returns the oldest unfinished restore, which a previous operator may have started, or null if there is
+ * none.
+ */
 export function nextRestore(restores: readonly KvorumRestore[]): KvorumRestore | null {
   const open = restores.filter((restore) => !isOver(restore));
   return open.sort((a, b) => a.createdAtMs - b.createdAtMs || (a.name < b.name ? -1 : 1))[0] ?? null;
 }
 
-/** What an operator before this one has written down. */
+/** Parses the progress that a previous operator recorded in the status. */
 export function progressIn({ status }: KvorumRestore): KeyRestoreProgress {
   const [done = 0, partitions = 0] = (status.progress ?? '').split('/').map(Number);
   const instantMs = Date.parse(status.instant ?? '');
@@ -115,7 +122,7 @@ export function statusOf(
   const now = timeText(wallMs);
   return {
     ...{ phase, message: reason === '' ? found : reason, backup },
-    // To the millisecond: an operator that takes over names the backup by it.
+    // Keep millisecond precision: an operator that takes over selects the recovery point by this value.
     instant: instantMs === null ? null : new Date(instantMs).toISOString(),
     progress: `${done}/${partitions}`,
     ...counts,
@@ -125,7 +132,10 @@ export function statusOf(
   };
 }
 
-/** Without names of keys: whoever may read events may not read these. */
+/**
+ * Returns the text of the completion event. It omits key names, which readers of events may not be allowed to
+ * see.
+ */
 export function eventText({ isDryRun }: KvorumRestore, { counts }: KeyRestoreProgress): string {
   const texts = restoredTexts(counts, { changed: [], kept: [] }, isDryRun);
   return texts.length === 0 ? 'there is no such key in the backup' : texts.join('; ');
@@ -135,7 +145,7 @@ function noneText(prefix: string): string {
   return `The backup has no key that begins with ${JSON.stringify(prefix)}: ask for an older one with spec.at.`;
 }
 
-/** What cannot be begun, as an object of its own is needed to try it again. */
+/** Returns the status of a restore that cannot be started. It is terminal: retrying requires a new object. */
 export function refusedStatus(
   { status }: KvorumRestore,
   message: string,

@@ -1,7 +1,6 @@
 /**
- * The ring document as a ConfigMap. A revision is its resourceVersion: a change is an update that carries the
- * one that was read, which the API server takes only while it is the newest. Reads go to the API server each
- * time.
+ * A `RingStore` that persists the ring in a ConfigMap. The revision is the ConfigMap's resourceVersion, and
+ * compare-and-swap is an update that is conditional on it. Reads always go to the API server.
  */
 import type { RingNotes } from '../../../core/ring/ring-notes.js';
 import type { RingRecord } from '../../../core/ring/ring-record.js';
@@ -20,13 +19,15 @@ export interface ConfigMapRingStoreOptions {
   name: string;
   labels: Record<string, string>;
   annotations?: Record<string, string>;
-  /** With whom the document goes. */
+  /** Owner of the ConfigMap. Deleting the owner garbage-collects the ring. */
   owner: OwnerReference;
   timeoutMs: number;
 }
 
 export class ConfigMapRingStore implements RingStore {
-  /** Read again and again, and mostly the same: the same record then, that nobody has to look at anew. */
+  /**
+   * The last decoded ring. Unchanged contents yield the same object, which callers need not process again.
+   */
   private decoded: { contents: string; ring: DecodedRing } | null = null;
 
   constructor(private readonly options: ConfigMapRingStoreOptions) {}
@@ -69,7 +70,7 @@ export class ConfigMapRingStore implements RingStore {
     return this.adopt(ring, revision);
   }
 
-  /** Throws an error that says what is wrong with the contents. */
+  /** Decodes the ring, using the cache if the contents are unchanged. Throws if they are invalid. */
   private decode({ data, binaryData }: ConfigMap): DecodedRing {
     const contents = JSON.stringify({ data, binaryData });
     if (this.decoded?.contents !== contents) {
@@ -78,7 +79,10 @@ export class ConfigMapRingStore implements RingStore {
     return this.decoded.ring;
   }
 
-  /** Left by an installation before this one: it would be cleared away with that one's owner. */
+  /**
+   * Takes ownership of a previous installation's ConfigMap, so that it is not garbage-collected with its old
+   * owner.
+   */
   private async adopt(ring: DecodedRing, revision: Revision): Promise<LoadOutcome> {
     const reply = await this.write(revision, ring);
     const outcome = this.outcome(reply);
@@ -118,7 +122,7 @@ export class ConfigMapRingStore implements RingStore {
       const { reason } = statusOf(reply.body);
       if (reason === 'Conflict' || reason === 'AlreadyExists') return { status: 'conflict' };
     }
-    // It is not at the revision that was expected: it is not there at all.
+    // A missing ConfigMap is not at the expected revision either.
     if (isNotFound(reply, this.options.name)) return { status: 'conflict' };
     return { status: 'unknown', reason: explain(reply) };
   }

@@ -1,6 +1,6 @@
 /**
- * The ring record in a ConfigMap. As JSON that a person can read with kubectl while it is small; gzipped
- * beyond, because an object may have one MiB in all and every change sends the whole.
+ * Encodes the ring as the contents of a ConfigMap. A small ring is stored as JSON that is readable with
+ * kubectl. A larger one is gzipped, because an object is limited to 1 MiB and every update sends all of it.
  */
 import { gunzipSync, gzipSync } from 'node:zlib';
 import { parseRing, ringDocument } from '../../../core/ring/ring-json.js';
@@ -11,6 +11,7 @@ import type { ConfigMap } from '../api/api-objects.js';
 
 const plainKey = 'ring.json';
 const packedKey = 'ring.json.gz';
+/** Maximum size of a ring that is stored uncompressed. */
 export const plainBytesMax = 256 * 1024;
 const unpackedBytesMax = 64 * 1024 * 1024;
 
@@ -30,7 +31,7 @@ export function encodeRingContents({ record, notes }: DecodedRing): RingContents
   return { data: beside, binaryData: { [packedKey]: gzipSync(json).toString('base64') } };
 }
 
-/** Throws an error that says what is wrong with the contents. */
+/** Decodes the ring and its metadata. Throws a descriptive error if the ring is invalid. */
 export function decodeRingContents(contents: RingContents): DecodedRing {
   const plain = contents.data?.[plainKey];
   const packed = contents.binaryData?.[packedKey];
@@ -41,7 +42,7 @@ export function decodeRingContents(contents: RingContents): DecodedRing {
   return { record, notes: notesIn(contents.data?.[notesKey]) };
 }
 
-/** The ring does not depend on them: what cannot be read is as if it were not there. */
+/** Parses the ring's metadata. The ring does not depend on it, so malformed metadata is treated as absent. */
 function notesIn(json: string | undefined): RingNotes | null {
   try {
     return json === undefined ? null : ringNotesOf(JSON.parse(json));
