@@ -1,9 +1,12 @@
-/** The key that the processes of a local cluster share: made once, readable for its owner alone. */
+/**
+ * The cluster key shared by the processes of a local cluster. It is generated once, in a file that only its
+ * owner can read.
+ */
 import { existsSync, renameSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { newKeyLine } from '../platform/stream/cluster-keys.js';
 
-/** Of the folder, which must exist and be locked. Answers the file. */
+/** Returns the path of the key file, creating it if needed. The data directory must exist and be locked. */
 export function keyFileOf(folder: string): string {
   const file = path.join(path.resolve(folder), 'cluster.key');
   if (existsSync(file)) return file;

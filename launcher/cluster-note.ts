@@ -1,13 +1,14 @@
 /**
- * What a data folder notes of its cluster, and how that and the wishes of a new start go together. A number
- * that nobody asked for is no decision: the next start may find more workers.
+ * The cluster metadata stored in a data directory, and how it is reconciled with the options of a new start.
+ * A defaulted replication factor is not fixed: it can increase when a later start has more workers.
  */
 import { replicationFactorOf } from '../core/ring/replication-factor.js';
 
+/** The contents of `cluster.json`. */
 export interface ClusterNote {
   formatVersion: 1;
   clusterId: string;
-  /** Fixed once the folder holds data. */
+  /** Immutable once the directory contains data. */
   partitions: number;
   /** The replication factor of the last start. */
   replicationFactor: number;
@@ -15,19 +16,19 @@ export interface ClusterNote {
   replicationFactorChosen: boolean;
 }
 
-/** What the person at the terminal asked for; null where nothing was said. */
+/** The topology requested by the user. Null means that the option was not given. */
 export interface WantedCluster {
   partitions: number | null;
-  /** 0: as many as workers, up to three. */
+  /** 0 selects the default: the number of workers, up to three. */
   replicationFactor: number | null;
   workers: number;
 }
 
 export interface FolderFacts {
   folder: string;
-  /** Null in a new folder. */
+  /** The stored metadata; null for a new directory. */
   found: ClusterNote | null;
-  /** A cluster has been there: its keys are divided. */
+  /** Whether the directory contains cluster data, which fixes the partition count. */
   hasData: boolean;
   partitionsDefault: number;
   newId: () => string;
@@ -35,6 +36,7 @@ export interface FolderFacts {
 
 export type Agreement = { type: 'agreed'; note: ClusterNote } | { type: 'refused'; reason: string };
 
+/** Combines the stored metadata with the requested topology, or rejects the request if they conflict. */
 export function agreeOn(facts: FolderFacts, wanted: WantedCluster): Agreement {
   const { folder, found, hasData } = facts;
   const before = hasData ? found : null;

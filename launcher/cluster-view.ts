@@ -1,4 +1,4 @@
-/** What the controller says of the cluster, asked over HTTP as any client could. */
+/** Fetches the cluster status from the controller's public HTTP API. */
 
 export interface WorkerView {
   id: string;
@@ -10,11 +10,13 @@ export interface WorkerView {
 export interface ClusterView {
   phase: string;
   awaited: string;
-  /** Every partition can be read and written. */
+  /** Whether every partition can be read and written. */
   isUsable: boolean;
-  /** Every partition has three copies or more, all of them level: any worker may be lost. */
+  /** Whether every partition has at least three replicas, all in sync, so that any worker may fail. */
   isSafe: boolean;
-  /** There are fewer copies than that because no more were asked for, or there are too few workers. */
+  /**
+   * Whether there are fewer than three replicas because of the replication factor or the number of workers.
+   */
   keepsFewCopies: boolean;
   workers: WorkerView[];
   /** The kinds of configuration that at least one worker rejects. */
@@ -23,7 +25,7 @@ export interface ClusterView {
 
 const timeoutMs = 1_000;
 
-/** Null if the controller does not answer. */
+/** Returns the cluster status, or null if the controller does not return a valid one. */
 export async function readClusterView(controllerUrl: string): Promise<ClusterView | null> {
   try {
     const response = await fetch(`${controllerUrl}/v1/status`, { signal: AbortSignal.timeout(timeoutMs) });

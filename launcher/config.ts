@@ -1,4 +1,7 @@
-/** The launcher's settings: the shape of the cluster on this machine, and every limit, which it passes on. */
+/**
+ * The launcher's settings: the topology of the local cluster, and the limits that it forwards to the
+ * processes.
+ */
 import { readFileSync } from 'node:fs';
 import { accessFileProblem } from '../platform/access/access-file.js';
 import { accessSettings } from '../platform/configuration/access-settings.js';
@@ -16,7 +19,7 @@ import { readSettings } from '../platform/program.js';
 import type { StartedWith } from '../platform/program.js';
 import type { Values } from '../platform/configuration/setting.js';
 
-/** Peer ports are this far above the ports for clients, unless they are given. */
+/** Default offset of the peer ports from the client ports. */
 export const peerPortDistance = 100;
 const workersMax = 64;
 
@@ -96,11 +99,12 @@ const program = {
   npm start -- --no-restart --replacement-delay 10s`,
 };
 
+/** Returns the base of the peer ports. Worker N listens on this port plus N. */
 export function peerPortBase(values: Pick<LauncherValues, 'port' | 'peerPort'>): number {
   return values.peerPort === 0 ? values.port + peerPortDistance : values.peerPort;
 }
 
-/** What is wrong with these values, in sentences. */
+/** Validates the settings and returns one message per problem. */
 export function launcherProblems(values: LauncherValues): string[] {
   const { port, workers, partitions } = values;
   const problems = limitsOf(values).problems;
@@ -112,7 +116,7 @@ export function launcherProblems(values: LauncherValues): string[] {
   return problems;
 }
 
-/** Ends the process if the settings cannot be used. */
+/** Reads the launcher's configuration. Exits the process if it is invalid. */
 export function readLauncherConfiguration(): StartedWith<typeof launcherSettings> {
   return readSettings(program, launcherSettings, (values) => {
     const access = values.access === '' ? '' : accessFileProblem(values.access);

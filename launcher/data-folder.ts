@@ -1,9 +1,9 @@
 /**
- * The folder of one local cluster: locked for one launcher at a time, and with a note of what was decided
- * when it was made and cannot be changed afterwards.
+ * The data directory of a local cluster. It is locked by one launcher at a time, and stores the cluster
+ * metadata that must survive restarts.
  *
  *   cluster.json   cluster.key   home.json   launcher.lock   controller/   worker-1/   worker-2/ …   logs/
- *   restore.json   the backup that it is made from, until there is a store
+ *   restore.json   the restore source, until the restore has completed
  */
 import { existsSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
@@ -21,7 +21,7 @@ import { agreeOn } from './cluster-note.js';
 import type { ClusterNote, WantedCluster } from './cluster-note.js';
 import { leftBehind } from './fewer-workers.js';
 
-/** Those that the launcher itself writes. */
+/** Matches the files that the launcher itself writes. */
 const ownFiles = /^(cluster\.json|home\.json|launcher\.(lock|pid))$/;
 
 export interface FolderDefaults {
@@ -29,7 +29,7 @@ export interface FolderDefaults {
   workers: number;
 }
 
-/** Of a request that says nothing of the number of workers, null. */
+/** The requested topology. `workers` is null if the user did not specify it. */
 export type Wanted = Omit<WantedCluster, 'workers'> & { workers: number | null };
 
 export class DataFolder {
@@ -40,11 +40,15 @@ export class DataFolder {
     readonly home: string,
     readonly keyFile: string,
     readonly workers: number,
-    /** A `WantedRestore` as JSON; '' for a store that begins empty. */
+    /** A `WantedRestore` as JSON; '' for a cluster that starts empty. */
     readonly restore: string,
   ) {}
 
-  /** Throws StartRefusal. */
+  /**
+   * Creates or opens the directory and locks it.
+   *
+   * @throws StartRefusal if it is unusable, in use, or incompatible with `wanted`.
+   */
   static open(folder: string, wanted: Wanted, defaults: FolderDefaults): DataFolder {
     rejectObsoleteFolder(folder);
     prepareFolder(folder, ownFiles);
@@ -52,7 +56,7 @@ export class DataFolder {
     const lock = lockFolder(folder);
     try {
       const known = knownWorkers(folder);
-      // Those that hold data are all started: without them keys would be missing.
+      // By default, start every worker that has a data directory; otherwise keys could be unavailable.
       const workers = wanted.workers ?? Math.max(defaults.workers, known);
       const agreement = agreeOn(
         {
@@ -77,7 +81,7 @@ export class DataFolder {
     }
   }
 
-  /** Of one process. */
+  /** Returns the data directory of the named process. */
   of(name: string): string {
     return path.join(this.folder, name);
   }
@@ -86,7 +90,7 @@ export class DataFolder {
     return path.join(this.folder, 'logs', `${name}.log`);
   }
 
-  /** There is a store now, which needs the backup no more. */
+  /** Removes the restore source once the restore has completed. */
   restored(): void {
     rmSync(restoreFile(this.folder), { force: true });
   }
@@ -100,21 +104,27 @@ function restoreFile(folder: string): string {
   return path.join(folder, 'restore.json');
 }
 
-/** A controller that finds a store does not look at it. */
+/** Returns the restore source as JSON, or ''. A controller ignores it if the cluster already exists. */
 function wantedRestore(folder: string): string {
   const file = restoreFile(folder);
   return existsSync(file) ? readFileSync(file, 'utf8').trim() : '';
 }
 
+/** Whether the directory contains an unfinished restore. */
 export function isRestoreBegun(folder: string): boolean {
   return existsSync(restoreFile(folder));
 }
 
-/** `wanted`: a `WantedRestore` as JSON. @throws StartRefusal if something else is there */
+/**
+ * Checks that a restore can be started or resumed in the directory.
+ *
+ * @param wanted - A `WantedRestore` as JSON.
+ * @throws StartRefusal if the directory contains a cluster or a different restore.
+ */
 export function checkRestore(folder: string, wanted: string): void {
   if (!existsSync(folder)) return;
   const before = wantedRestore(folder);
-  // Cut short after the ring was made, it has little left to do.
+  // The same restore may be resumed even if it was interrupted after the ring was created.
   if (existsSync(ringFile(folder)) && before !== wanted)
     throw new StartRefusal(`${folder} holds a store: choose a new folder with --data-dir`);
   const isOther = before === '' ? knownWorkers(folder) > 0 : before !== wanted;
@@ -124,7 +134,7 @@ export function checkRestore(folder: string, wanted: string): void {
   }
 }
 
-/** Before the first start, of what was checked. */
+/** Records the restore source. Call it after {@link checkRestore} and before the first start. */
 export function noteRestore(folder: string, wanted: string): void {
   writeFileSync(`${restoreFile(folder)}.new`, `${wanted}\n`, { flush: true });
   renameSync(`${restoreFile(folder)}.new`, restoreFile(folder));
@@ -142,7 +152,7 @@ function noteFile(folder: string): string {
   return path.join(folder, 'cluster.json');
 }
 
-/** As many as the greatest number among the workers' folders. */
+/** Returns the highest number among the `worker-N` directories, or 0 if there are none. */
 function knownWorkers(folder: string): number {
   const numbers = readdirSync(folder).map((name) => Number(/^worker-([1-9]\d{0,2})$/.exec(name)?.[1] ?? 0));
   return Math.max(0, ...numbers);
@@ -210,11 +220,14 @@ function readNote(folder: string): ClusterNote | null {
         : `${file} is damaged: put it back, or choose another folder with --data-dir`,
     );
   }
-  // Of a store that came from a backup, the backup has decided.
+  // The ring takes precedence: a restored cluster has the partition count of its backup.
   return { ...(note as ClusterNote), partitions: noteFromRing(folder)?.partitions ?? Number(partitions) };
 }
 
-/** Throws StartRefusal. A ring that cannot be read the controller tells of. */
+/**
+ * Throws StartRefusal if a partition would lose its quorum. An unreadable ring is left for the controller to
+ * report.
+ */
 function refuseToLeaveData(folder: string, workers: number): void {
   let ring: RingRecord;
   try {
@@ -227,7 +240,9 @@ function refuseToLeaveData(folder: string, workers: number): void {
   if (problem !== '') throw new StartRefusal(problem);
 }
 
-/** What the note said, as far as the controller's own document tells; null where there is none. */
+/**
+ * Reconstructs the cluster metadata from the persisted ring. Returns null if the ring is missing or invalid.
+ */
 function noteFromRing(folder: string): ClusterNote | null {
   const file = ringFile(folder);
   if (!existsSync(file)) return null;
@@ -246,12 +261,12 @@ function noteFromRing(folder: string): ClusterNote | null {
       replicationFactorChosen,
     } as ClusterNote;
   } catch {
-    // It is looked at because something else is missing: the controller says what is wrong with it.
+    // This is only a fallback. The controller reports a corrupt ring.
     return null;
   }
 }
 
-/** Without it the folder cannot be used any more: it is replaced only by one that is whole on the disk. */
+/** Writes the cluster metadata atomically and durably, because the directory is unusable without it. */
 function writeNote(folder: string, note: ClusterNote): void {
   const file = noteFile(folder);
   const text = `${JSON.stringify(note, null, 2)}\n`;

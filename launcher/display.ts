@@ -1,16 +1,16 @@
 /**
- * What the person sees: at a terminal a table that is kept up to date in place, elsewhere a line for each
- * change.
+ * The launcher's status output: a table that is updated in place on a terminal, and one line per change
+ * otherwise.
  */
 import type { ClusterView } from './cluster-view.js';
 import type { ManagedProcess } from './managed-process.js';
 
 export interface Display {
-  /** The processes, and what the controller says if it answers. */
+  /** Shows the processes and the cluster status. `view` is null if the controller does not respond. */
   show(processes: readonly ManagedProcess[], view: ClusterView | null): void;
-  /** Something to keep: stays above the table. */
+  /** Prints a message that remains visible above the table. */
   say(text: string): void;
-  /** The table is not touched any more. */
+  /** Stops updating the table. */
   end(): void;
 }
 
@@ -18,7 +18,7 @@ export function createDisplay(output: NodeJS.WriteStream): Display {
   return output.isTTY ? new TableDisplay(output) : new LineDisplay(output);
 }
 
-/** What a process does, in one or two words. */
+/** Returns a short description of a process's state. */
 function stateOf(managed: ManagedProcess, view: ClusterView | null): string {
   if (managed.state === 'waiting') return `${managed.ending}; starts again soon`;
   if (managed.state === 'ended') return managed.ending;
@@ -27,7 +27,7 @@ function stateOf(managed: ManagedProcess, view: ClusterView | null): string {
   return view?.workers.find(({ id }) => id === managed.plan.name)?.state ?? 'starting';
 }
 
-/** What the cluster does, in a phrase. */
+/** Formats the cluster's phase for display. */
 class Phase {
   private isKnown = false;
 
@@ -51,7 +51,7 @@ class LineDisplay implements Display {
     for (const managed of processes) {
       const line = `${managed.pid ?? '-'} ${stateOf(managed, view)}`;
       const { name, url } = managed.plan;
-      // While the controller does not answer, nothing is known of workers that run: no line for that.
+      // The state of a running worker is unknown while the controller does not respond, so print nothing.
       if (view === null && managed.state === 'running' && this.shown.has(name)) continue;
       if (this.shown.get(name) === line) continue;
       this.shown.set(name, line);
@@ -110,7 +110,7 @@ class TableDisplay implements Display {
   private draw(lines: string[]): void {
     if (this.lines.join('\n') === lines.join('\n')) return;
     this.erase();
-    // A line that wraps would break the count of lines to go back.
+    // Truncate long lines: wrapping would invalidate the line count that `erase` relies on.
     const width = this.output.columns;
     for (const line of lines) this.output.write(`${clearLine}${line.slice(0, width - 1)}\n`);
     this.lines = lines;

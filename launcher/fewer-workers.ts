@@ -1,11 +1,11 @@
 /**
- * Whether a start with fewer workers than before would leave data behind. To raise their number is always
- * safe. To lower it by one is, where there are three copies: the others make a new third one.
+ * Checks whether starting fewer workers than before would make data unavailable. Adding workers is always
+ * safe. With three replicas, removing one is safe too, because the others rebuild its replicas.
  */
 import { commitQuorum } from '../core/ring/ring-record.js';
 import type { RingRecord } from '../core/ring/ring-record.js';
 
-/** What is wrong with starting only these workers, in a sentence; '' if nothing is. */
+/** Returns an error message if a partition has no quorum among the `started` workers; otherwise ''. */
 export function leftBehind(ring: RingRecord, started: readonly string[]): string {
   const partitions = ring.partitions.filter(({ epoch }) => epoch > 0);
   const unreachable = partitions.filter(({ voters }) => {

@@ -1,7 +1,7 @@
 /**
- * The home of a local cluster: an id that belongs to this very folder. It is written into a file together
- * with what tells that file from any copy of it, so that a folder which was copied, restored or moved gets a
- * new one at its next start, and its processes never take part in the original's.
+ * The deployment ID of a local cluster, which identifies one particular data directory. It is stored in a
+ * file together with that file's path, inode and creation time. A directory that was copied, restored or
+ * moved therefore gets a new ID at its next start, and its processes cannot join the original cluster.
  */
 import { closeSync, fstatSync, fsyncSync, openSync, readFileSync, writeSync } from 'node:fs';
 import path from 'node:path';
@@ -11,20 +11,24 @@ interface HomeNote {
   home: string;
   path: string;
   inode: string;
-  /** Nanoseconds since 1970; '' where the file system does not keep it. */
+  /**
+   * The file's creation time in nanoseconds since the Unix epoch; '' if the file system does not record it.
+   */
   bornAt: string;
 }
 
 const homeFile = 'home.json';
 
-/** Of the folder, which must exist and be locked. */
+/**
+ * Returns the directory's deployment ID, generating one if needed. The directory must exist and be locked.
+ */
 export function homeOfFolder(folder: string): string {
   const file = path.join(path.resolve(folder), homeFile);
   const found = readNote(file);
   return found !== null && isOriginal(file, found) ? found.home : settle(file);
 }
 
-/** Null for anything that is no whole note: a new home costs nothing. */
+/** Returns null if the file is missing or invalid. Generating a new deployment ID is harmless. */
 function readNote(file: string): HomeNote | null {
   try {
     const note = JSON.parse(readFileSync(file, 'utf8')) as Partial<HomeNote> | null;
@@ -54,13 +58,13 @@ function settle(file: string): string {
     const write = (bornAt: string) => {
       const { ino } = fstatSync(descriptor, { bigint: true });
       const note: HomeNote = { home, path: file, inode: String(ino), bornAt };
-      // Shorter notes end in spaces, so that nothing of a longer one is left behind them.
+      // Pad with spaces, so that a shorter rewrite leaves no remains of the previous content.
       writeSync(descriptor, JSON.stringify(note).padEnd(1_024), 0);
     };
     const born = () => String(fstatSync(descriptor, { bigint: true }).birthtimeNs);
     const bornAt = born();
     write(bornAt);
-    // Some file systems do not keep it, and answer with the time of the last change instead.
+    // Some file systems have no creation time and report the time of the last change instead.
     if (born() !== bornAt) write('');
     fsyncSync(descriptor);
   } finally {

@@ -1,5 +1,5 @@
 /**
- * The processes of one cluster together: started in order, shown while they run, stopped in order.
+ * Manages the processes of a local cluster: starts them, displays their status and shuts them down in order.
  *
  *   starting ──all partitions usable──▶ ready ──stop()──▶ stopping (controller, then workers) ──▶ stopped
  */
@@ -12,7 +12,7 @@ import type { PlannedProcess } from './process-plan.js';
 
 const startingPollMs = 250;
 const steadyPollMs = 2_000;
-/** Copies that are about to be level are waited for, so that the first text can say so. */
+/** Maximum wait for replicas to get in sync, so that the welcome message can report full replication. */
 const levelMs = 3_000;
 const stopTimeoutMs = 30_000;
 const closeApiTimeoutMs = 5_000;
@@ -23,7 +23,7 @@ export class LocalCluster {
   private started = false;
   private ready = false;
   private usableSince: number | null = null;
-  /** It was said that any worker may be lost. */
+  /** Whether the message that any worker may fail has been printed. */
   private saidSafe = false;
   /** The kinds of rejected configuration that have been printed and are not corrected yet. */
   private rejected = new Set<string>();
@@ -35,9 +35,9 @@ export class LocalCluster {
     options: Pick<ManagedOptions, 'restart' | 'restartDelayMs'>,
     private readonly display: Display,
     private readonly texts: {
-      /** What to say when the cluster can be used for the first time. */
+      /** Returns the message to print when the cluster first becomes usable. */
       welcome: (processes: readonly ManagedProcess[], view: ClusterView) => string;
-      /** And once any worker may be lost, if that was not so then. */
+      /** Returns the message to print once any worker may fail, if that was not yet true at the welcome. */
       safe: (processes: readonly ManagedProcess[]) => string;
     },
   ) {
@@ -53,8 +53,8 @@ export class LocalCluster {
   }
 
   /**
-   * The controller first: it would take workers that go for workers that fail. They finish the requests they
-   * have.
+   * Stops the cluster gracefully. The workers finish their requests in progress. The controller exits before
+   * the workers, because it would treat their exit as a failure.
    */
   async stop(): Promise<void> {
     this.stopping = true;

@@ -1,6 +1,6 @@
 /**
- * `npm start`: starts the processes of a cluster on this machine, shows them, starts them again when they
- * end, and stops them in order. It takes no part in what they do.
+ * Entry point of `npm start`. Starts the processes of a local cluster, displays their status, restarts them
+ * when they exit, and shuts them down in order. It is only a supervisor and takes no part in the protocol.
  */
 import { hostname } from 'node:os';
 import path from 'node:path';
@@ -20,7 +20,7 @@ import type { CertificateFiles } from '../platform/tls/server-certificate.js';
 import { StartRefusal } from '../platform/start-refusal.js';
 import type { LauncherValues } from './config.js';
 
-/** A terminal and npm both pass the same signal on. */
+/** A second signal within this time is ignored, because the terminal and npm both deliver the same one. */
 const echoMs = 500;
 
 const { values: asked, given, warnings } = readLauncherConfiguration();
@@ -40,18 +40,21 @@ const inTheWay = await portProblem(
 if (inTheWay !== null) refuse([inTheWay]);
 
 const { restart, restartDelayMs } = values;
-/** A container names its machine after itself, and its program is the first process there. */
+/**
+ * The container's name, or '' outside a container. A container's main process has PID 1, and its host name
+ * identifies it.
+ */
 const container = process.pid === 1 ? hostname() : '';
 const needs = { hasRules: values.access !== '', ca: certificate?.ca, container };
 const cluster = new LocalCluster(planned, { restart, restartDelayMs }, createDisplay(process.stdout), {
   welcome(processes, view) {
-    // One that was cut short may have been finished just now.
+    // This start may have completed an interrupted restore.
     data.restored();
     return welcomeText(processes, view, folder, needs);
   },
   safe: (processes) => safeText(processes, container),
 });
-// Whatever ends this process otherwise ends the children too: the channel to them closes.
+// If this process exits in any other way, its children exit too, because their IPC channel closes.
 let stoppingSince: number | null = null;
 for (const signal of ['SIGINT', 'SIGTERM'] as const) process.on(signal, () => stop(signal));
 stopOnHangUp(() => stop('SIGHUP'));
@@ -71,7 +74,7 @@ function openFolder({ workers, partitions, replicationFactor }: LauncherValues):
   }
 }
 
-/** That of the person, or one of this folder's own. */
+/** Returns the user's certificate or one from the data directory's own CA; null if TLS is disabled. */
 function certificateOf(given: LauncherValues): (CertificateFiles & { ca?: string }) | null {
   if (tlsModeOf(given) === 'none') return null;
   return given.tlsCert === '' ? ownCertificate(folder, given.host) : given;

@@ -1,12 +1,12 @@
 /**
- * One process of the cluster: started, watched, started again when it ends by itself.
+ * Supervises one process of a local cluster: starts it, and restarts it if it exits unexpectedly.
  *
- *   stopped ──start──▶ running ──ends──▶ waiting ──restartDelay──▶ running
+ *   stopped ──start──▶ running ──exit──▶ waiting ──restartDelay──▶ running
  *                         │                 └──(no restart)──▶ ended
- *                         └──stop──▶ stopping ──ends──▶ stopped
+ *                         └──stop──▶ stopping ──exit──▶ stopped
  *
- * The channel that Node keeps to a child is also its lifeline: it closes when this process dies, however it
- * dies, and the child stops.
+ * The IPC channel also prevents orphans: it closes when the launcher exits for any reason, and the child then
+ * shuts down.
  */
 import { spawn } from 'node:child_process';
 import { closeSync, copyFileSync, existsSync, openSync, renameSync, statSync, truncateSync } from 'node:fs';
@@ -26,7 +26,7 @@ export interface ManagedOptions {
   changed: (managed: ManagedProcess) => void;
 }
 
-/** A log that has grown beyond this is put aside; one such older log is kept. */
+/** A log file is rotated when it exceeds this size. One previous file is kept. */
 const logBytesMax = 16 * 1024 * 1024;
 const secrets: ReadonlySet<string> = new Set([credentialsVariable, identityVariable]);
 const logCheckMs = 60_000;
@@ -34,7 +34,7 @@ const root = path.resolve(import.meta.dirname, '..');
 
 export class ManagedProcess {
   state: ProcessState = 'stopped';
-  /** How it ended last, in words; '' if it has not. */
+  /** Description of how the process last exited; '' if it has never exited. */
   ending = '';
   private child: ChildProcess | null = null;
   private timer: NodeJS.Timeout | undefined;
@@ -66,7 +66,7 @@ export class ManagedProcess {
     child.on('error', (error) => this.ended(child, `cannot be started: ${error.message}`, false));
     child.on('exit', (code, signal) => {
       const how = signal === null ? `ended with code ${code ?? 0}` : `was ended by ${signal}`;
-      // It refuses its settings, and would again.
+      // A process that rejected its configuration is not restarted, because it would reject it again.
       const ending = refusal === '' ? how : `refused to start: ${refusal}`;
       const { restartDelayMs } = this.options;
       this.ended(child, ending, code !== configurationExitCode, code === againExitCode ? 0 : restartDelayMs);
@@ -87,8 +87,9 @@ export class ManagedProcess {
   }
 
   /**
-   * Resolves when the process has ended; after `timeoutMs` it is killed. `all`: nobody is left to hand
-   * anything over to.
+   * Stops the process and resolves when it has exited. Sends SIGKILL after `timeoutMs`.
+   *
+   * @param all - Whether the whole cluster is stopping, in which case a worker skips the primary handover.
    */
   async stop(timeoutMs: number, all: boolean): Promise<void> {
     clearTimeout(this.timer);
@@ -100,7 +101,7 @@ export class ManagedProcess {
     this.become('stopping');
     const ended = new Promise<void>((resolve) => this.whenEnded.push(resolve));
     const timer = setTimeout(() => child.kill('SIGKILL'), timeoutMs);
-    // A process that has just ended is told nothing.
+    // The callback ignores the send error that occurs if the process has just exited.
     if (all && child.connected) child.send('stop-all', () => undefined);
     else child.kill('SIGTERM');
     await ended;
@@ -132,7 +133,7 @@ export class ManagedProcess {
     try {
       emptyLog(this.plan.logFile);
     } catch {
-      // A disk without room, or a log that somebody has just taken away: the next look finds it.
+      // The disk may be full, or the file may just have been removed. The next check retries.
     }
   }
 
@@ -142,20 +143,26 @@ export class ManagedProcess {
   }
 }
 
-/** Why the process will not start until a person has put something right; '' if that is not what it says. */
+/** Returns the reason in a child's `refused` IPC message, or '' for any other message. */
 function refusalIn(message: unknown): string {
   if (typeof message !== 'object' || message === null || !('type' in message)) return '';
   const { type, reason } = message as { type: unknown; reason?: unknown };
   return type === 'refused' && typeof reason === 'string' ? reason : '';
 }
 
-/** Nobody writes to it yet: it is renamed, which needs no room on the disk. */
+/**
+ * Opens a log file for appending. No process is writing yet, so it is rotated by a rename, which needs no
+ * free space.
+ */
 function openLog(file: string): number {
   if (isTooLarge(file)) renameSync(file, `${file}.old`);
   return openSync(file, 'a');
 }
 
-/** Copied and emptied: the process goes on writing at the end of the same file, wherever that is. */
+/**
+ * Rotates a log file that is in use by copying and truncating it. The process keeps appending to the same
+ * file.
+ */
 function emptyLog(file: string): void {
   if (!isTooLarge(file)) return;
   copyFileSync(file, `${file}.old`);
@@ -167,8 +174,9 @@ function isTooLarge(file: string): boolean {
 }
 
 /**
- * Settings reach a child as arguments alone: what was meant for the launcher would mean something else to it.
- * All but secrets, which arguments would show to everybody: workers read backups with them.
+ * Returns a child's environment without the `KVORUM_*` variables, which would mean something else to the
+ * child; settings are passed as arguments instead. Workers do inherit the backup secrets, because arguments
+ * are visible to all users of the host.
  */
 function childEnvironment({ role }: PlannedProcess): NodeJS.ProcessEnv {
   const isSecret = (name: string) => role === 'worker' && secrets.has(name);

@@ -1,4 +1,4 @@
-/** For `npm start -- --tls`: a certificate for this machine, from an authority that the data folder keeps. */
+/** Issues the serving certificate for `npm start -- --tls`, signed by a CA stored in the data directory. */
 import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { hostname } from 'node:os';
 import path from 'node:path';
@@ -8,7 +8,12 @@ import type { KeyedCertificate } from '../platform/tls/own-authority.js';
 
 const everywhere = new Set(['0.0.0.0', '::']);
 
-/** `host`: that the workers listen on. `ca`: what clients have to believe. */
+/**
+ * Returns the certificate files, creating or renewing them as needed. `ca` is the file that clients must
+ * trust.
+ *
+ * @param host - The address on which the workers listen.
+ */
 export function ownCertificate(
   folder: string,
   host: string,

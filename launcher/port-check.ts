@@ -1,15 +1,18 @@
-/** Whether the ports that the cluster needs are free, before anything is started. */
+/** Checks that the cluster's ports are free before any process is started. */
 import { createServer } from 'node:net';
 import { AddressError, listenOn } from '../platform/listen.js';
 import type { PlannedPort } from './process-plan.js';
 
-/** Processes of a launcher that was killed need a moment to notice. */
+/** Default time to wait for the ports. The children of a killed launcher need a moment to exit. */
 const timeoutMs = 5_000;
 const retryMs = 200;
-/** Ports that are named; of the rest the number has to do. */
+/** Maximum number of ports listed in the error message. The rest are only counted. */
 const namedMax = 3;
 
-/** A sentence about what is in the way; null when all are free. */
+/**
+ * Waits up to `patienceMs` for all ports to be free. Returns null if they are, and an error message
+ * otherwise.
+ */
 export async function portProblem(
   host: string,
   ports: readonly PlannedPort[],

@@ -1,4 +1,4 @@
-/** Which processes make up the cluster, on which ports, with which arguments. Decides, starts nothing. */
+/** Plans the processes of a local cluster, with their ports and arguments. It does not start them. */
 import { hostAndPort, httpUrl } from '../core/address.js';
 import { parseTarget } from '../core/backup/target-spec.js';
 import path from 'node:path';
@@ -15,7 +15,7 @@ import type { DataFolder } from './data-folder.js';
 
 export interface PlannedPort {
   port: number;
-  /** For a message. */
+  /** The port's purpose, for error messages. */
   use: string;
 }
 
@@ -24,18 +24,21 @@ export interface PlannedProcess {
   role: 'controller' | 'worker';
   url: string;
   nodeOptions: readonly string[];
-  /** Compiled program, relative to the root of the compiled tree. */
+  /** Entry point, relative to the root of the compiled tree. */
   program: string;
   arguments: string[];
   logFile: string;
   ports: PlannedPort[];
 }
 
+/**
+ * Returns the controller, followed by the workers. `given` contains the settings that were set explicitly.
+ */
 export function planProcesses(
   values: LauncherValues,
   given: ReadonlyMap<string, string>,
   data: Pick<DataFolder, 'of' | 'home' | 'keyFile' | 'logFile' | 'note' | 'restore'>,
-  /** Null where clients speak in plain. */
+  /** Null if TLS is disabled. */
   certificate: CertificateFiles | null = null,
 ): PlannedProcess[] {
   const { host, port, workers, logLevel, acceptLoss, reads } = values;
@@ -53,7 +56,7 @@ export function planProcesses(
     logLevel,
     ...passedOn(given),
   ];
-  // Listening on all addresses is not an address to connect to.
+  // A wildcard listen address cannot be used as a destination.
   const reached = host === '0.0.0.0' || host === '::' ? '127.0.0.1' : host;
   const names = Array.from({ length: workers }, (_, index) => `worker-${index + 1}`);
   const clientPort = (index: number) => port + 1 + index;
@@ -101,7 +104,10 @@ export function planProcesses(
   return [controller, ...planned];
 }
 
-/** A folder is named from where the launcher was started. */
+/**
+ * Returns the controller's backup options. A relative directory is resolved against the launcher's working
+ * directory.
+ */
 function backupArguments({ backupTo }: LauncherValues, given: ReadonlyMap<string, string>): string[] {
   const target = parseTarget(backupTo);
   const place = target !== null && 'folder' in target ? path.resolve(target.folder) : backupTo;
@@ -114,7 +120,7 @@ function backupArguments({ backupTo }: LauncherValues, given: ReadonlyMap<string
   return [...(backupTo === '' ? [] : ['--backup-to', place]), ...others];
 }
 
-/** How clients get in, and what they may do then. */
+/** Returns a worker's options for access control and TLS. */
 function entry(values: LauncherValues, certificate: CertificateFiles | null): string[] {
   const { access, audit } = values;
   const rules = access === '' ? [] : ['--access', path.resolve(access), '--audit', audit];

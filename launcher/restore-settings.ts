@@ -1,4 +1,4 @@
-/** What `kvorum restore` is told. */
+/** The settings of `kvorum restore`. */
 import { parseTarget } from '../core/backup/target-spec.js';
 import { backupIdentitySetting, identityProblem } from '../platform/configuration/backup-identity-setting.js';
 import { limitSettings, limitsOf } from '../platform/configuration/limit-settings.js';
@@ -52,7 +52,7 @@ const program = {
   npm start -- --data-dir new-folder`,
 };
 
-/** What is wrong with these values, in sentences. */
+/** Validates the settings and returns one message per problem. */
 export function restoreProblems({ from, dataDir, at, workers, replicationFactor }: RestoreValues): string[] {
   const problems: string[] = [];
   if (from === '') problems.push('--from must say where the backups are');
@@ -66,7 +66,7 @@ export function restoreProblems({ from, dataDir, at, workers, replicationFactor 
   return problems;
 }
 
-/** Ends the process if the settings cannot be used. */
+/** Reads the settings. Exits the process if they are invalid. */
 export function readRestoreSettings(): StartedWith<typeof restoreSettings> {
   return readSettings(program, restoreSettings, (values) => [
     ...restoreProblems(values),

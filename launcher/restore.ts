@@ -1,7 +1,7 @@
 /**
- * `kvorum restore`: makes a new data folder from a backup. It starts the processes of the store, which do
- * the work as anywhere else, until every partition can be used; then it stops them. Cut short, it goes on
- * with the next call, and so does `npm start` on the folder.
+ * Entry point of `kvorum restore`, which creates a new data directory from a backup. It starts a regular
+ * local cluster that performs the restore, and stops it once every partition is available. An interrupted
+ * restore is resumed by rerunning the command or by running `npm start` on the directory.
  */
 import { spawnSync } from 'node:child_process';
 import { mkdirSync } from 'node:fs';
@@ -24,7 +24,7 @@ import { readRestoreSettings } from './restore-settings.js';
 import { sparePort } from './spare-ports.js';
 
 const interruptedExitCode = 130;
-/** What a worker cannot read may be readable a moment later. */
+/** How long a failure must persist before the restore is aborted. Read errors can be transient. */
 const patienceMs = 15_000;
 
 const { values, given } = readRestoreSettings();
@@ -50,7 +50,7 @@ function openFolder(): DataFolder {
   const wanted = formatWanted({ target: place, store, backup, ...instant });
   try {
     checkRestore(folder, wanted);
-    // Once begun, it goes on with the backup that it has chosen.
+    // A resumed restore keeps the backup that it selected originally.
     if (!isRestoreBegun(folder)) lookFor(wanted);
     mkdirSync(folder, { recursive: true });
     noteRestore(folder, wanted);
@@ -64,7 +64,7 @@ function openFolder(): DataFolder {
   }
 }
 
-/** Ends this process, with nothing made, where it is not clear what to restore. */
+/** Checks that the options select a backup unambiguously. If not, exits before anything has been created. */
 function lookFor(wanted: string): void {
   const program = path.resolve(import.meta.dirname, '../node/restore/choose-program.js');
   const { status } = spawnSync(process.execPath, [program, wanted], { stdio: 'inherit' });
@@ -73,7 +73,7 @@ function lookFor(wanted: string): void {
   process.exit(failureExitCode);
 }
 
-/** The store that was lost may still hold the usual ports. */
+/** Plans the processes on spare ports, because the damaged cluster may still be using the default ones. */
 async function planFreePorts(): Promise<PlannedProcess[]> {
   const usual = { ...defaultsOf(launcherSettings), workers: data.workers };
   const planned = (port: number) => planProcesses({ ...usual, port }, given, data);
@@ -85,7 +85,9 @@ function doneText(): string {
   return `\n${folder} holds the store. Start it:\n\n  npm start -- ${options}`;
 }
 
-/** A line for each change; at the end it ends the store. */
+/**
+ * Returns a display that prints each new state, and stops the cluster when the restore completes or fails.
+ */
 function progress(): Display {
   const told = new Set<string>();
   let failingSince = Infinity;

@@ -3,7 +3,7 @@ import { randomInt } from 'node:crypto';
 import { portProblem } from './port-check.js';
 import type { PlannedPort } from './process-plan.js';
 
-/** Below the ephemeral ports of Linux. */
+/** Range of candidate ports, below the ephemeral ports of Linux. */
 const firstPort = 17_400;
 const lastPort = 32_000;
 const portTries = 20;

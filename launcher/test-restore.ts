@@ -1,8 +1,9 @@
 /**
- * `kvorum verify --restore`: restores a backup as anybody would, into a store of one worker that nobody else
- * uses, asks that for each key, writes and reads, and throws it away. Also what Kubernetes runs once a week.
+ * Entry point of `kvorum verify --restore` and of the test restore Job on Kubernetes. It runs a regular
+ * restore into a temporary single-worker cluster, compares the keys with the backup, checks a write and a
+ * read, and deletes the cluster.
  *
- * Ends with 0 if the backup can be restored, with 1 if it cannot, with 3 if that could not be tried.
+ * Exits with 0 if the backup can be restored, 1 if it cannot, and 3 if the test could not be run.
  */
 import { spawn } from 'node:child_process';
 import type { ChildProcess } from 'node:child_process';
@@ -24,7 +25,7 @@ import { sparePort } from './spare-ports.js';
 
 const exitCodes = { good: 0, bad: 1, untried: 3 } as const;
 
-/** The backup is no good, or this release cannot restore it. */
+/** The backup is invalid, or this release cannot restore it. */
 class NotRestored extends Error {
   override readonly name = 'NotRestored';
 }
@@ -43,7 +44,10 @@ const settings = {
   report: text({ description: 'a file for how it ended, as JSON', default: '', placeholder: 'FILE' }),
 };
 const program = { name: 'kvorum-test-restore', description: 'Tries whether a backup can be restored.' };
-/** What else was set is meant for other stores: this one makes no backups, and asks nobody who he is. */
+/**
+ * The environment without `KVORUM_*` settings, except for the backup secrets. They are meant for other
+ * clusters: the temporary one must not take backups or require authentication.
+ */
 const environment = Object.fromEntries(
   Object.entries(process.env).filter(([name]) => !/^KVORUM_(?!BACKUP_(CREDENTIALS|IDENTITY)$)/.test(name)),
 );
@@ -139,7 +143,10 @@ function restoreError(output: string): string | undefined {
   return reason?.replace(/^[^:]+: /, '') ?? lines.at(-1);
 }
 
-/** Keys that end by themselves may have ended since. */
+/**
+ * Compares rows with the restored cluster and returns the number compared. Skips keys with a TTL or an owner,
+ * which may have expired.
+ */
 async function compare(url: string, { rows }: KeyPart): Promise<number> {
   const lasting = rows.filter((row) => row.ttl === undefined && row.with === undefined);
   if (lasting.length === 0) return 0;
@@ -168,7 +175,7 @@ async function ask(url: string, method: string, body?: string): Promise<string> 
   return answer;
 }
 
-/** One of the programs beside this one. */
+/** Spawns a script, resolved relative to this module, and captures the end of its output. */
 function run(name: string, options: readonly string[], env: NodeJS.ProcessEnv = environment) {
   const started = spawn(process.execPath, [path.resolve(import.meta.dirname, name), ...options], {
     stdio: ['ignore', 'pipe', 'pipe'],

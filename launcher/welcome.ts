@@ -1,4 +1,7 @@
-/** What to paste next: shown once, when the cluster can be used. Nothing is promised that is not so yet. */
+/**
+ * The welcome message with example commands, printed once when the cluster becomes usable. It claims fault
+ * tolerance only if the cluster already has it.
+ */
 import { safeReplicationFactor } from '../core/ring/replication-factor.js';
 import type { ClusterView } from './cluster-view.js';
 import type { ManagedProcess } from './managed-process.js';
@@ -6,11 +9,11 @@ import type { ManagedProcess } from './managed-process.js';
 export type Shown = Pick<ManagedProcess, 'pid'> & { plan: Pick<ManagedProcess['plan'], 'role' | 'url'> };
 
 export interface ClientNeeds {
-  /** Every request needs a token. */
+  /** Whether requests require a token. */
   hasRules?: boolean;
-  /** File with the certificate of the CA that no machine knows. */
+  /** Path of the certificate of a private CA that clients must trust. */
   ca?: string | undefined;
-  /** The name of the container that this is the program of; '' if it is none. */
+  /** Name of the container in which the launcher runs; '' if it does not run in one. */
   container?: string;
 }
 
@@ -24,7 +27,7 @@ export function welcomeText(
   const urlOf = (index: number) => workers[index % workers.length]?.plan.url ?? '';
   const trust = ca === undefined ? '' : ` --cacert ${quoted(ca)}`;
   const token = trust + (hasRules ? ' -H "Authorization: Bearer $KVORUM_TOKEN"' : '');
-  // A shell takes the brackets of an IPv6 address for a pattern.
+  // Quote IPv6 URLs, because a shell treats their brackets as a glob pattern.
   const pasted = (url: string) => (url.includes('[') ? `'${url}'` : url);
   const controller = processes.find(({ plan }) => plan.role === 'controller');
   const inContainer =
@@ -55,7 +58,7 @@ function riskText(workers: number, { phase, awaited }: Pick<ClusterView, 'phase'
   return `Not every key has three copies: ${phase}.${remedy}`;
 }
 
-/** Said later, where the welcome could not say it. */
+/** Returns the message printed when the cluster reaches three replicas after the welcome message. */
 export function safeText(processes: readonly Shown[], container = ''): string {
   return `
 Every key has at least three copies now. ${killText(workersOf(processes), container)}
@@ -68,7 +71,7 @@ function workersOf(processes: readonly Shown[]): Shown[] {
 
 function killText([worker]: readonly Shown[], container: string): string {
   const kill = `kill -9 ${worker?.pid ?? 'PID'}`;
-  // Its processes have other numbers outside.
+  // PIDs inside a container differ from those on the host.
   const command = container === '' ? kill : `docker exec ${container} sh -c '${kill}'`;
   return `Any worker may be killed, and nothing is lost:\n\n  ${command}`;
 }
