@@ -1,4 +1,4 @@
-/** The alerts as a table for docs/monitoring.md. */
+/** Renders the alerts as a Markdown table for docs/monitoring.md. */
 import type { AlertGroup } from './alert.js';
 
 export const tableStart = '<!-- alerts: made by `npm run generate` -->';
@@ -14,7 +14,9 @@ export function alertTable(groups: readonly AlertGroup[]): string {
   return ['| about | alert | severity | after | fires when |', '|---|---|---|---|---|', ...rows].join('\n');
 }
 
-/** `page` with the table in its place. */
+/**
+ * Returns the document `page` with the table between its markers regenerated. Throws if a marker is missing.
+ */
 export function withAlertTable(page: string, groups: readonly AlertGroup[]): string {
   const start = page.indexOf(tableStart);
   const end = page.indexOf(tableEnd);

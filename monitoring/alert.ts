@@ -1,41 +1,46 @@
 /**
- * What an alert consists of. From this one form come the rules file, the chart's PrometheusRule and the table
- * in docs/monitoring.md.
+ * The definition of an alert. The Prometheus rules file, the chart's PrometheusRule and the table in
+ * docs/monitoring.md are all generated from these definitions.
  */
 import { anyCluster, selectWithin } from './promql.js';
 
-/** critical: keys are, or are about to be, unserved or unsafe: wake someone. warning: look today. */
+/**
+ * `critical`: data is, or is about to be, unavailable or at risk; page the on-call engineer. `warning`:
+ * investigate the same day.
+ */
 export type Severity = 'critical' | 'warning';
 
 export interface Alert {
-  /** Also the name of its page in docs/runbooks. */
+  /** Alert name, which is also the name of its runbook in docs/runbooks. */
   name: string;
   severity: Severity;
-  /** PromQL; a series that it returns is an alert. */
+  /** PromQL expression. Each series that it returns is an alert instance. */
   expr: string;
   /**
-   * How long it has to stay true before somebody is told, as Prometheus writes durations; '0s' is at once.
+   * How long the condition must be true before the alert fires, as a Prometheus duration. '0s' fires
+   * immediately.
    */
   holdsFor: string;
-  /** For the table: fires when ... */
+  /** Text for the "fires when" column of the table. */
   meaning: string;
-  /** One line; a template of Prometheus, with labels. */
+  /** One-line summary, as a Prometheus template. */
   summary: string;
-  /** What it means, with values; a template of Prometheus. */
+  /** Explanation that includes the measured value, as a Prometheus template. */
   description: string;
 }
 
 export interface AlertGroup {
-  /** Of the group in the rules file. */
+  /** Name of the group in the rules file. */
   name: string;
-  /** What the alerts of the group are about, for the table. */
+  /** Topic of the group, for the table. */
   about: string;
   alerts: readonly Alert[];
 }
 
+/** Builds a series selector that matches any Kvorum cluster. */
 export const select = selectWithin(anyCluster);
 
-/** How texts name the cluster. */
+/** Template fragments that identify the cluster, process or worker in an alert's annotations. */
 export const theCluster = '{{ $labels.namespace }}/{{ $labels.cluster }}';
 export const theProcess = `{{ $labels.instance }} of ${theCluster}`;
 export const theWorker = `{{ $labels.worker }} of ${theCluster}`;

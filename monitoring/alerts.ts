@@ -1,4 +1,4 @@
-/** Every alert, in the order in which the rules file and the table have them. */
+/** All alert groups, in the order in which they appear in the rules file and the table. */
 import type { AlertGroup } from './alert.js';
 import { availabilityAlerts } from './alerts/availability.js';
 import { controlAlerts } from './alerts/control.js';

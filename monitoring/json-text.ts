@@ -1,4 +1,4 @@
-/** JSON for people who read a difference: what fits in a line stands in one. */
+/** Formats JSON for readable diffs: a value that fits on one line is kept on one line. */
 const lineWidthMax = 110;
 
 export function jsonText(value: unknown, indent = ''): string {

@@ -1,6 +1,6 @@
 /**
- * Every file that is made from the code in this folder, by its path in the repository. The chart holds alerts
- * and dashboards; manifests/monitoring takes them from there.
+ * Generates all files that are derived from this directory. Alerts and dashboards are written into the Helm
+ * chart, and manifests/monitoring references them there.
  */
 import { withAlertTable } from './alert-table.js';
 import { alertGroups } from './alerts.js';
@@ -11,7 +11,11 @@ import { localConfiguration } from './scrape.js';
 
 const made = '# Made by `npm run generate` from the folder monitoring/: change it there.\n';
 
-/** `page` is docs/monitoring.md as it is. */
+/**
+ * Returns the contents of the generated files, by path in the repository.
+ *
+ * @param page - The current contents of docs/monitoring.md.
+ */
 export function monitoringFiles(page: string): Map<string, string> {
   const rulesFile = '../../charts/kvorum/files/alerts.yaml';
   const local = localConfiguration({ port: 7_400, workers: 4, interval: '5s', rulesFile });

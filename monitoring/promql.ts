@@ -1,35 +1,36 @@
 /**
- * How expressions name series. Every series carries the labels that scraping gives it: `namespace`,
- * `cluster`, `component` (worker or operator) and `instance` (the pod, or the worker's id), see
- * docs/monitoring.md.
+ * Helpers for building PromQL expressions. Every series has these target labels: `namespace`, `cluster`,
+ * `component` (`worker` or `operator`) and `instance` (the pod name or worker ID). See docs/monitoring.md.
  */
 
 /**
- * What alerts are held to: whatever belongs to some cluster. The chart replaces this very text by the name of
- * its own release, so that two releases do not alert for each other.
+ * The label matcher of alerts, which matches any cluster. The chart replaces this exact string with a matcher
+ * for its own release, so that releases do not alert on each other.
  */
 export const anyCluster = 'cluster!=""';
 
-/** What dashboards are held to: the cluster that is chosen at their top. */
+/** The label matchers of dashboards, which match the selected cluster. */
 export const chosenCluster = 'namespace="$namespace",cluster="$cluster"';
 
-/** The labels by which a cluster is told from others. */
+/** The labels that identify a cluster. */
 export const clusterLabels = 'namespace, cluster';
 
-/** The labels by which a process is told from others. */
+/** The labels that identify a process. */
 export const processLabels = 'namespace, cluster, instance';
 
-/** Age of what the controller last heard of each worker, by the label `worker`. */
+/** Name of the metric for the age of each worker's last heartbeat, with the label `worker`. */
 export const workerHeartbeat = 'kvorum_cluster_worker_heartbeat_age_seconds';
 
 export type Select = (metric: string, matchers?: string) => string;
 
-/** Names series within a scope: `select('up', 'component="worker"')`. */
+/**
+ * Returns a function that builds selectors restricted to `scope`, as in `select('up', 'component="worker"')`.
+ */
 export function selectWithin(scope: string): Select {
   return (metric, matchers = '') => `${metric}{${matchers === '' ? scope : `${scope},${matchers}`}}`;
 }
 
-/** What a share `quantile` of observations stayed below, over `window`, per value of `labels`. */
+/** Returns a `histogram_quantile` expression over `window`, grouped by `labels`. */
 export function quantileOf(
   select: Select,
   quantile: number,

@@ -1,14 +1,16 @@
 /**
- * The alerts as Prometheus reads them. One text serves as a plain rules file and, with two phrases replaced,
- * as the chart's PrometheusRule.
+ * Renders the alerts as a Prometheus rules file. The chart uses the same text for its PrometheusRule, after
+ * replacing the cluster matcher and the runbook location.
  */
 import { Document, Scalar, visit } from 'yaml';
 import type { Alert, AlertGroup } from './alert.js';
 
-/** The folder of the runbooks in this repository; the chart can put the address of its pages in its place. */
+/**
+ * Directory of the runbooks in this repository. The chart can replace it with the URL of published runbooks.
+ */
 export const runbookFolder = 'docs/runbooks';
 
-/** As in a rules file: https://prometheus.io/docs/prometheus/latest/configuration/alerting_rules */
+/** An alerting rule. See https://prometheus.io/docs/prometheus/latest/configuration/alerting_rules */
 export interface Rule {
   alert: string;
   expr: string;
@@ -35,7 +37,7 @@ function ruleOf({ name, severity, expr, holdsFor, summary, description }: Alert)
   };
 }
 
-/** As YAML. Expressions stand in blocks, so that nothing in them is escaped. */
+/** Serializes the rules as YAML. Expressions are written as block literals, so they need no escaping. */
 export function rulesText(rules: RulesFile): string {
   const document = new Document(rules);
   visit(document, {

@@ -1,14 +1,14 @@
 /**
- * A configuration of Prometheus for a cluster on this machine, as `npm start` makes it. On Kubernetes targets
- * are found instead of listed, see manifests/monitoring; either way they carry the same labels.
+ * Generates a Prometheus configuration for a local cluster started with `npm start`. On Kubernetes, targets
+ * are discovered instead (see manifests/monitoring). They have the same labels in both cases.
  */
 import { stringify } from 'yaml';
 
 export interface LocalCluster {
-  /** Of the controller; workers take the ports that follow. */
+  /** The controller's port. Workers use the following ports. */
   port: number;
   workers: number;
-  /** Of each scrape and each evaluation of the rules, as Prometheus writes durations. */
+  /** Scrape and rule evaluation interval, as a Prometheus duration. */
   interval: string;
   /** Path of the rules file, relative to the configuration. */
   rulesFile: string;

@@ -1,14 +1,13 @@
 /**
- * The same rules on a faster clock, for tests that make a fault and wait for its alert. Nothing is changed
- * but how long something has to hold and over which time a rate is taken.
+ * Speeds up alerting rules for tests that inject a fault and wait for its alert. Only durations are changed.
  */
 import type { RulesFile } from './rules-file.js';
 
 const unitSeconds = { s: 1, m: 60, h: 3_600, d: 86_400 } as const;
 
 /**
- * Divides every `for:`, every window in brackets and every offset by `divisor`. A window keeps
- * `windowSecondsMin`, since a rate needs several scrapes; thresholds and all other numbers stay as they are.
+ * Divides every `for` duration, range and offset by `divisor`. Ranges are at least `windowSecondsMin` long,
+ * because a rate needs several scrapes. Thresholds and other numbers are unchanged.
  */
 export function shortened(rules: RulesFile, divisor: number, windowSecondsMin: number): RulesFile {
   const shorter = (duration: string, secondsMin: number) =>
@@ -27,7 +26,7 @@ export function shortened(rules: RulesFile, divisor: number, windowSecondsMin: n
   };
 }
 
-/** Of a duration as Prometheus writes it, such as 90s or 1h30m. */
+/** Parses a Prometheus duration, such as `90s` or `1h30m`, into seconds. Throws if it is invalid. */
 export function secondsOf(duration: string): number {
   if (!/^(\d+[smhd])+$/.test(duration)) throw new Error(`not a duration: ${duration}`);
   let seconds = 0;

@@ -1,4 +1,4 @@
-/** Is it up? Whether keys are served, and whether every process is there. */
+/** Availability alerts: unavailable partitions, failing requests, and processes that are down. */
 import { select, theCluster, theProcess, theWorker } from '../alert.js';
 import type { AlertGroup } from '../alert.js';
 import { clusterLabels, workerHeartbeat } from '../promql.js';

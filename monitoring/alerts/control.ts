@@ -1,4 +1,4 @@
-/** Does it repair itself? The controller and what it depends on. */
+/** Control plane alerts: the controller, failovers, the ring store and the Kubernetes API server. */
 import { select, theCluster, theProcess } from '../alert.js';
 import type { AlertGroup } from '../alert.js';
 import { clusterLabels, quantileOf } from '../promql.js';

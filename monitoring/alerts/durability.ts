@@ -1,4 +1,4 @@
-/** Is data safe? Whether every key has its copies, and whether these are sound. */
+/** Durability alerts: under-replication, corruption and backups. */
 import { select, theCluster, theProcess } from '../alert.js';
 import type { AlertGroup } from '../alert.js';
 import { clusterLabels } from '../promql.js';

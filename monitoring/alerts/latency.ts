@@ -1,4 +1,4 @@
-/** Is it fast? What requests wait for, one cause at a time. */
+/** Latency alerts: slow writes and their individual causes. */
 import { select, theCluster, theProcess } from '../alert.js';
 import type { AlertGroup } from '../alert.js';
 import { clusterLabels, processLabels, quantileOf } from '../promql.js';

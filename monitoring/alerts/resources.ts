@@ -1,4 +1,4 @@
-/** Will it last? What a worker can run out of. */
+/** Resource alerts: disk space, file descriptors, certificate expiry and rejected configuration. */
 import { select, theProcess } from '../alert.js';
 import type { AlertGroup } from '../alert.js';
 

@@ -1,7 +1,4 @@
-/**
- * A dashboard as Grafana stores it: rows of panels, placed one after another, and what is chosen at its
- * top.
- */
+/** Builds the JSON model of a Grafana dashboard from rows of panels, template variables and annotations. */
 import { dataSource } from './panel.js';
 import type { Panel } from './panel.js';
 
@@ -15,7 +12,7 @@ export interface Row {
 export interface Variable {
   name: string;
   label: string;
-  /** As Prometheus' data source takes it: `label_values(series, label)`. */
+  /** A variable query of the Prometheus data source, such as `label_values(series, label)`. */
   query: string;
 }
 
@@ -23,7 +20,7 @@ export interface Annotation {
   name: string;
   expr: string;
   color: string;
-  /** With labels in double braces. */
+  /** Title template. Labels are referenced in double braces. */
   title: string;
 }
 
@@ -37,7 +34,7 @@ export interface DashboardInput {
 }
 
 export interface Dashboard {
-  /** Name of its file, without `.json`. */
+  /** The dashboard's UID, which is also its file name without `.json`. */
   uid: string;
   json: Record<string, unknown>;
 }
@@ -105,7 +102,7 @@ function variable({ name, label, query }: Variable): object {
     hide: 0,
     includeAll: false,
     multi: false,
-    // When the time range changes: what was there then may be gone now.
+    // Refresh when the time range changes, because the label values can differ between ranges.
     refresh: 2,
     regex: '',
     sort: 1,
@@ -127,7 +124,9 @@ function annotation({ name, expr, color, title }: Annotation): object {
   };
 }
 
-/** Each row under a heading, its panels from left to right as long as there is room. */
+/**
+ * Lays out each row as a heading followed by its panels, from left to right, wrapping at the grid's width.
+ */
 function placed(rows: readonly Row[]): object[] {
   const result: object[] = [];
   let y = 0;

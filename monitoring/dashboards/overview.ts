@@ -1,4 +1,6 @@
-/** The whole cluster. Its top row answers in colours: is it up, is data safe, is it fast? */
+/**
+ * The cluster overview dashboard. Its top row shows availability, durability and latency as colored stats.
+ */
 import { quantileOf } from '../promql.js';
 import { dashboard } from './dashboard.js';
 import type { Row } from './dashboard.js';

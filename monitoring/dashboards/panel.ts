@@ -1,36 +1,36 @@
 /**
- * Panels as Grafana stores them, made from the few things in which ours differ: a title that is a question or
- * a quantity, a sentence on what to conclude, expressions and a unit.
+ * Builds the JSON models of Grafana panels from the few properties that vary: title, description, queries and
+ * unit.
  */
 
-/** What each panel asks; refers to the data source that is chosen at the top of the dashboard. */
+/** The data source of every panel. It refers to the dashboard's `datasource` variable. */
 export const dataSource = { type: 'prometheus', uid: '${datasource}' } as const;
 
 export interface Query {
   expr: string;
-  /** Name of each line, with labels in double braces; may be left out where there is one value. */
+  /** Legend template, with labels in double braces. Optional for a query with a single series. */
   legend?: string;
-  /** Only the newest value is of interest. */
+  /** Whether to run an instant query, which returns only the latest value. */
   instant?: boolean;
   format?: 'time_series' | 'heatmap' | 'table';
 }
 
-/** As Grafana names them. */
+/** Grafana unit IDs. */
 export type Unit = 's' | 'bytes' | 'Bps' | 'short' | 'ops' | 'percentunit' | 'none' | 'dateTimeFromNow';
 
 export interface Step {
-  /** From this value on; null is from the beginning. */
+  /** Lower bound of the threshold step; null for the base step. */
   value: number | null;
   color: 'green' | 'orange' | 'red' | 'blue' | 'text';
 }
 
 export interface PanelInput {
   title: string;
-  /** What to conclude from it. */
+  /** Explains how to interpret the panel. */
   description: string;
   queries: readonly Query[];
   unit: Unit;
-  /** Of 24 columns. */
+  /** Width in grid columns, out of 24. */
   width?: number;
   height?: number;
 }
@@ -40,13 +40,14 @@ export interface Panel {
   type: string;
   width: number;
   height: number;
-  /** Everything but its place, as Grafana stores it. */
+  /** The panel's JSON model, without its title, type and position. */
   body: Record<string, unknown>;
 }
 
+/** The green base threshold step. */
 export const fine: Step = { value: null, color: 'green' };
 
-/** One large number, coloured by what it means. */
+/** Returns a stat panel: one large value, colored by thresholds. `words` maps values to display texts. */
 export function stat(
   input: PanelInput & { steps: readonly Step[]; words?: Readonly<Record<string, string>> },
 ): Panel {
@@ -79,7 +80,7 @@ export function stat(
   );
 }
 
-/** Lines over time; `stacked` where the parts make up a whole. */
+/** Returns a time series panel. Set `stacked` if the series add up to a total. */
 export function lines(input: PanelInput & { stacked?: boolean; max?: number }): Panel {
   const stacked = input.stacked === true;
   return panel(
@@ -113,7 +114,7 @@ export function lines(input: PanelInput & { stacked?: boolean; max?: number }): 
   );
 }
 
-/** How observations of a histogram are spread, over time. */
+/** Returns a heatmap panel, which shows a histogram's distribution over time. */
 export function heatMap(input: PanelInput): Panel {
   return panel(
     'heatmap',

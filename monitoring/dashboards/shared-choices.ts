@@ -1,12 +1,13 @@
-/** What both dashboards have at their top, and the failovers that both mark. */
+/** Variables, annotations and query helpers shared by both dashboards. */
 import { chosenCluster, clusterLabels, quantileOf, selectWithin } from '../promql.js';
 import type { Annotation, Variable } from './dashboard.js';
 import { heatMap } from './panel.js';
 import type { Panel, Query } from './panel.js';
 
+/** Builds a series selector for the cluster that is selected in the dashboard. */
 export const select = selectWithin(chosenCluster);
 
-/** Grafana puts at least four scrapes into it. */
+/** The range for rates. Grafana sizes it to cover at least four scrapes. */
 export const window = '$__rate_interval';
 
 export const clusterVariables: readonly Variable[] = [
@@ -36,11 +37,12 @@ export const failoverAnnotations: readonly Annotation[] = [
   },
 ];
 
+/** Returns a PromQL expression for the per-second rate of a counter, summed by `labels`. */
 export function perSecond(metric: string, labels: string, matchers = ''): string {
   return `sum by (${labels}) (rate(${select(metric, matchers)}[${window}]))`;
 }
 
-/** Median, 90, 99 and 99.9 in a hundred. */
+/** Returns queries for the p50, p90, p99 and p99.9 of a histogram. */
 export function quantiles(histogram: string, matchers = ''): Query[] {
   return [0.5, 0.9, 0.99, 0.999].map((quantile) => ({
     expr: quantileOf(select, quantile, histogram, { labels: '', window, matchers }),

@@ -1,4 +1,4 @@
-/** One worker, chosen at the top: what the controller thinks of it, what it serves and what it waits for. */
+/** The dashboard for a single worker: its health, requests, replication, storage and process metrics. */
 import { quantileOf } from '../promql.js';
 import { dashboard } from './dashboard.js';
 import type { Row } from './dashboard.js';
@@ -13,7 +13,7 @@ import {
   window,
 } from './shared-choices.js';
 
-/** The worker's own series carry its name as `instance`, the controller's about it as `worker`. */
+/** A worker's own series identify it by `instance`; the controller's series about it use `worker`. */
 const own = 'instance="$worker"';
 const about = 'worker="$worker"';
 

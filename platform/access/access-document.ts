@@ -13,17 +13,17 @@ import type { Subject } from './subject.js';
 export { AccessDocumentError };
 
 export interface AccessRule {
-  /** Patterns, for people. */
+  /** Key patterns, as written in the document. */
   keys: readonly string[];
   verbs: readonly Verb[];
 }
 
-/** What one document allows to each of its subjects. */
+/** The permissions that one document grants to each of its subjects. */
 export interface Grant {
   name: string;
   subjects: readonly Subject[];
   rules: readonly AccessRule[];
-  /** Of each subject; null for none. */
+  /** Limits that apply to each subject separately; null for no limits. */
   limits: SubjectLimits | null;
 }
 
@@ -62,7 +62,7 @@ export function parseDocuments(text: string): ParsedDocuments {
 }
 
 /**
- * Parses an access file that must be valid as a whole.
+ * Parses an access file in which every document must be valid.
  *
  * @throws {@link AccessDocumentError} for the first invalid document.
  */
@@ -96,11 +96,17 @@ function withTokensAlone(grant: Grant, where: string): Grant {
   );
 }
 
+/** Converts a rule's key patterns into key ranges. */
 export function ruleOf({ keys, verbs: allowed }: AccessRule): Rule {
   return { verbs: allowed, keys: keys.map(patternRange) };
 }
 
-/** One document, as YAML or JSON has it. Throws {@link AccessDocumentError}. */
+/**
+ * Parses one `KvorumAccess` document from its YAML or JSON value.
+ *
+ * @param where - Prefix for error messages.
+ * @throws {@link AccessDocumentError} if it is invalid.
+ */
 export function parseGrant(value: unknown, where = ''): Grant {
   const document = fieldsIn(value, where, 'the document', [
     'apiVersion',
@@ -117,9 +123,13 @@ export function parseGrant(value: unknown, where = ''): Grant {
   return grantOf(name, document.spec, `${where}${name}: `);
 }
 
-/** Throws {@link AccessDocumentError}. */
+/**
+ * Parses the `spec` of a `KvorumAccess` document.
+ *
+ * @throws {@link AccessDocumentError} if it is invalid.
+ */
 export function grantOf(name: string, value: unknown, where = ''): Grant {
-  // Of which cluster is for Kubernetes, where there may be several.
+  // `cluster` is used only on Kubernetes, where a namespace may have several clusters.
   const spec = fieldsIn(value, where, 'spec', ['cluster', 'subjects', 'rules', 'limits']);
   const subjects = listIn(spec.subjects, where, 'spec.subjects').map((subject, at) =>
     subjectIn(subject, where, `spec.subjects[${at}]`),
@@ -143,7 +153,7 @@ function ruleIn(value: unknown, where: string, path: string): AccessRule[] {
     if (known !== undefined) return known;
     throw new AccessDocumentError(`${where}${path}.verbs has ${json(verb)}, and there are ${verbList}`);
   });
-  // The store as a whole has no keys.
+  // `view` applies to the cluster, not to keys, so `keys` is optional.
   const isView = allowed.every((verb) => verb === 'view');
   const keys = rule.keys === undefined && isView ? [] : listIn(rule.keys, where, `${path}.keys`);
   const patterns = keys.map((key) => patternIn(key, where, `${path}.keys`));

@@ -27,7 +27,7 @@ interface Load extends AccessFileState {
   shouldRetry: boolean;
 }
 
-/** Returns what is wrong with the file, or '' if all of it is valid. Used before a cluster is started. */
+/** Returns why the file is invalid, or '' if all of it is valid. Used before a cluster is started. */
 export function accessFileProblem(file: string): string {
   try {
     parseAccess(readFileSync(file, 'utf8'));

@@ -1,10 +1,9 @@
 /**
- * Who may do what in a cluster, with all that is needed to let clients in without asking anybody: what the
- * operator compiles from all documents, and what workers keep. It holds hashes and public keys, and no
- * secret. The same rules are always the same bytes.
+ * The compiled access policy, which the operator builds from all documents and the workers store. It contains
+ * everything needed to authenticate and authorize clients without contacting another service. It has only
+ * token hashes and public keys, no secrets. Its serialization is deterministic.
  *
- * A worker may be older than the operator. A grant that it does not understand allows nothing there, and the
- * others go on.
+ * A worker may be older than the operator. It ignores a grant that it cannot parse and enforces the others.
  */
 import { AccessDocumentError, grantOf } from './access-document.js';
 import type { Grant } from './access-document.js';
@@ -20,21 +19,22 @@ import type { TokenIssuer } from './signed-tokens.js';
 
 export interface AccessRules {
   mode: AuthMode;
-  /** What is written down of requests; as the worker was told at its start, if it is not said. */
+  /** The audit level. If omitted, a worker uses the level that it was started with. */
   audit?: AuditLevel | undefined;
   grants: readonly Grant[];
   issuers: readonly TokenIssuer[];
-  /** How clients may speak; left out where somebody else says it. */
+  /** The TLS mode of the client port. Omitted if it is configured elsewhere. */
   tls?: TlsMode | undefined;
-  /** Names the resources that the operator rejected and left out, so that workers can report them. */
+  /** Lists the resources that the operator rejected and omitted, so that workers can report them. */
   rejected?: string | undefined;
 }
 
-/** Of a store whose rules a person keeps in a file. */
+/** Returns the policy of a cluster that is configured with an access file. */
 export function rulesOfFile(grants: readonly Grant[]): AccessRules {
   return { mode: 'enforce', grants, issuers: [] };
 }
 
+/** Serializes a policy as JSON. Grants and issuers are sorted, so equal policies yield identical bytes. */
 export function formatRules({ mode, audit, grants, issuers, tls, rejected }: AccessRules): string {
   const byName = <T>(items: readonly T[], name: (item: T) => string) =>
     [...items].sort((a, b) => (name(a) < name(b) ? -1 : 1));
@@ -54,7 +54,7 @@ export function formatRules({ mode, audit, grants, issuers, tls, rejected }: Acc
 }
 
 function formatted({ name, subjects, rules, limits }: Grant): object {
-  // JSON knows no infinity.
+  // JSON cannot represent Infinity, so unlimited values are omitted.
   const given = Object.entries(limits ?? {}).filter(([, amount]) => Number.isFinite(amount));
   const limited = given.length === 0 ? {} : { limits: Object.fromEntries(given) };
   return { name, spec: { subjects, rules: rules.map(({ keys, verbs }) => ({ keys, verbs })), ...limited } };
@@ -62,11 +62,15 @@ function formatted({ name, subjects, rules, limits }: Grant): object {
 
 export interface ReadRules {
   rules: AccessRules;
-  /** Grants that are not understood here, each with a reason. */
+  /** An error message for each grant that could not be parsed. */
   leftOut: string[];
 }
 
-/** Throws {@link AccessDocumentError}. */
+/**
+ * Parses a serialized policy, skipping invalid grants.
+ *
+ * @throws {@link AccessDocumentError} if `text` is not a JSON object.
+ */
 export function readRules(text: string): ReadRules {
   let value: unknown;
   try {
@@ -87,7 +91,7 @@ export function readRules(text: string): ReadRules {
       return [];
     }
   });
-  // What a later release calls otherwise is no reason to let everybody in.
+  // Fail closed on an unknown mode, which a later release may have introduced.
   const mode = authModes.find((known) => known === document.mode) ?? 'enforce';
   const audit = auditLevels.find((known) => known === document.audit);
   const tls =
@@ -97,7 +101,7 @@ export function readRules(text: string): ReadRules {
   return { rules: { mode, audit, grants, issuers, tls, rejected }, leftOut };
 }
 
-/** A rule for views names no keys. */
+/** Removes empty `keys` lists, which is how `view` rules are serialized. */
 function withKeys(spec: unknown): unknown {
   const { rules, ...rest } = fieldsIn(spec, '', 'spec', null);
   const written = listOf(rules).map((rule) => {

@@ -2,7 +2,7 @@
  * The audit log: one line of JSON per record, written asynchronously to standard output.
  *
  * If the reader is slow, records of reads and of rejected requests are dropped and counted. Records of writes
- * are never dropped; instead, the gate rejects new writes while the backlog is large.
+ * are never dropped; instead, the authorizer rejects new writes while the backlog is large.
  */
 import { Buffer } from 'node:buffer';
 import { pino } from 'pino';
@@ -13,17 +13,17 @@ export { auditLevels };
 export type { AuditLevel };
 
 export interface AuditLine {
-  /** `would-deny`: it was done, and will be refused once rules are enforced. */
+  /** `would-deny`: the request was allowed, but would be rejected if the policy were enforced. */
   audit: 'denied' | 'would-deny' | 'done';
-  /** Never a token. */
+  /** The caller's subject. It never contains a token. */
   who: string;
   verb: string;
-  /** Of HTTP; missing for the rows of an import. */
+  /** The HTTP status; absent for the rows of an import. */
   status?: number | undefined;
   requestId?: string | undefined;
-  /** Of the connection; a proxy's if there is one. */
+  /** The connection's remote address, which is the proxy's if there is one. */
   address: string;
-  /** The keys, in one of these forms. */
+  /** The affected keys: a single `key`, a `prefix`, or a range `from` … `to`. */
   key?: string;
   prefix?: string;
   from?: string;
@@ -34,7 +34,10 @@ export interface AuditLine {
 const dropAboveBytes = 1024 * 1024;
 /** Backlog above which new writes are rejected. */
 const backlogBytesMax = 16 * 1024 * 1024;
-/** So much a pipe takes as one piece, however many write into it. */
+/**
+ * Maximum size of one write. On Linux, pipe writes up to this size (PIPE_BUF) are not interleaved with
+ * others.
+ */
 const pieceBytesMax = 4_096;
 const retryMs = 1_000;
 
@@ -46,11 +49,11 @@ export interface AuditOutput {
 
 export class AuditLog {
   private lost = 0;
-  /** Of all lines, since the process started. */
+  /** Total number of records dropped since the process started. */
   lostTotal = 0;
 
   constructor(
-    /** The cluster may say another. */
+    /** The current audit level. The access policy can override it. */
     public level: AuditLevel,
     private readonly output: AuditOutput = standardOutput(),
     private readonly wall: () => number = Date.now,

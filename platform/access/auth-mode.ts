@@ -1,6 +1,9 @@
 /**
- * Who is let in: `open`: everybody, to everything; `observe`: everybody, and it is told who would be refused;
- * `enforce`: who may. Not `off`, which is `false` in the YAML of kubectl and Helm.
+ * The authentication modes.
+ *
+ * - `open`: all requests are allowed. It is not named `off`, which kubectl and Helm parse as `false` in YAML.
+ * - `observe`: all requests are allowed, and those that would be rejected are reported.
+ * - `enforce`: only authorized requests are allowed.
  */
 export const authModes = ['open', 'observe', 'enforce'] as const;
 export type AuthMode = (typeof authModes)[number];

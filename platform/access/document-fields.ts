@@ -1,9 +1,9 @@
 /**
- * Fields of a document that a person writes. What is not understood is refused with a sentence: a rule that
- * somebody believes in and that is not there is worse than none.
+ * Validating accessors for user-written access documents. Unknown or malformed fields are rejected with a
+ * descriptive error, because a silently ignored rule would give a false sense of security.
  */
 
-/** A person can put it right: the message says how. */
+/** An access document is invalid. The message describes what to fix. */
 export class AccessDocumentError extends Error {
   override readonly name = 'AccessDocumentError';
 }
@@ -14,7 +14,13 @@ export function isFields(value: unknown): value is Fields {
   return typeof value === 'object' && value !== null && !Array.isArray(value);
 }
 
-/** `known` null: anything else may stand there too. */
+/**
+ * Returns `value` as an object, or throws if it is not one or has a field that is not in `known`.
+ *
+ * @param where - Prefix for error messages.
+ * @param path - The value's path in the document, for error messages.
+ * @param known - The allowed field names; null allows any.
+ */
 export function fieldsIn(
   value: unknown,
   where: string,
@@ -39,7 +45,9 @@ export function listIn(value: unknown, where: string, path: string): readonly un
   throw new AccessDocumentError(`${where}${path} is missing or is not a list`);
 }
 
-/** `expected`: what the pattern stands for, as the end of a sentence. */
+/**
+ * Returns `value` if it is a string that matches `pattern`. `expected` describes the pattern in the error.
+ */
 export function textIn(
   value: unknown,
   where: string,

@@ -1,6 +1,7 @@
 /**
- * Who asks a program to write into a folder shows that it may write there itself: it leaves an empty file of
- * a random name. So a door without credentials lets nobody write where it could not before.
+ * Proof of write access to a directory. A client that requests a write into a directory first creates an
+ * empty file with a random name there, and sends that name. An unauthenticated endpoint thus cannot be used
+ * to write where the client could not write itself.
  */
 import { existsSync } from 'node:fs';
 import { mkdir, rm, writeFile } from 'node:fs/promises';
@@ -15,7 +16,7 @@ export interface FolderProof {
   remove(): Promise<void>;
 }
 
-/** Makes the folder if there is none: for its owner alone. */
+/** Creates a proof file. A missing directory is created with access for its owner only. */
 export async function proveFolder(folder: string): Promise<FolderProof> {
   await mkdir(folder, { recursive: true, mode: 0o700 });
   const text = randomId();
@@ -24,6 +25,7 @@ export async function proveFolder(folder: string): Promise<FolderProof> {
   return { text, remove: () => rm(file, { force: true }) };
 }
 
+/** Whether the proof file that `text` identifies exists in the directory. */
 export function isFolderProven(folder: string, text: unknown): boolean {
   return typeof text === 'string' && proofPattern.test(text) && existsSync(path.join(folder, prefix + text));
 }

@@ -1,11 +1,11 @@
-/** How people name keys in rules: one key, or, with `*` at the end, all that begin so. */
+/** Key patterns in access rules: either an exact key, or a prefix followed by `*`. */
 import { Buffer } from 'node:buffer';
 import { keyBytesMost } from '../../core/limits.js';
 import { rangeOfKey } from '../../core/access/rights.js';
 import { rangeOfPrefix } from '../../core/protocol/key-range.js';
 import type { KeyRange } from '../../core/protocol/key-range.js';
 
-/** In a pattern: the namespace of the ServiceAccount that asks. */
+/** Placeholder in a pattern for the namespace of the calling ServiceAccount. */
 export const ownNamespace = '{namespace}';
 /**
  * Matches a placeholder whose end cannot be recognized in a key, because the text after it could continue a
@@ -13,7 +13,7 @@ export const ownNamespace = '{namespace}';
  */
 const ambiguousPlaceholder = /\{namespace\}(?:[-a-z\d*]|\{namespace\})/;
 
-/** What is wrong with a pattern, as the end of a sentence; '' if nothing is. */
+/** Validates a pattern. Returns the problem as a message fragment, or '' if it is valid. */
 export function patternProblem(pattern: string): string {
   const star = pattern.indexOf('*');
   if (pattern === '') return `is empty: '*' stands for all keys`;
@@ -25,7 +25,9 @@ export function patternProblem(pattern: string): string {
   return Buffer.byteLength(pattern) > keyBytesMost ? `is longer than ${keyBytesMost} bytes` : '';
 }
 
-/** Compared byte by byte: `shop/*` is no pattern for `shopping`, and case counts. */
+/**
+ * Returns the key range of a pattern. Matching is bytewise and case-sensitive: `shop/*` excludes `shopping`.
+ */
 export function patternRange(pattern: string): KeyRange {
   const isPrefix = pattern.endsWith('*');
   const bytes = Buffer.from(isPrefix ? pattern.slice(0, -1) : pattern);

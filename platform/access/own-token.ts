@@ -1,6 +1,6 @@
 /**
- * What processes of one cluster show each other when they ask over the interface for clients how a worker is.
- * It follows from the cluster's key, tells nothing of it, and allows views alone.
+ * The internal token, with which the processes of a cluster query each other's status endpoints on the client
+ * port. It is an HMAC derived from the cluster key, so it does not reveal the key. It grants only `view`.
  */
 import { createHmac, timingSafeEqual } from 'node:crypto';
 import type { ClusterKeys } from '../stream/cluster-keys.js';
@@ -17,6 +17,7 @@ export function ownAuthorization(keys: Pick<ClusterKeys, 'all'>): Record<string,
   return key === undefined ? {} : { Authorization: tokenOf(key.secret) };
 }
 
+/** Whether `authorization` is the internal token of any current cluster key. Compares in constant time. */
 export function isOwnAuthorization(keys: Pick<ClusterKeys, 'all'> | null, authorization: string): boolean {
   const given = Buffer.from(authorization);
   return (keys?.all ?? []).some(({ secret }) => {
