@@ -1,14 +1,14 @@
 /**
- * Files and keys of age (age-encryption.org): encrypted to public keys, and read with the private one of any.
- * Keys are text, as `age-keygen` writes them.
+ * File encryption with age (age-encryption.org). A file is encrypted to one or more public keys, and any of
+ * the matching private keys can decrypt it. Keys use the text format of `age-keygen`.
  */
 import { Decrypter, Encrypter, generateX25519Identity, identityToRecipient } from 'age-encryption';
 
-/** What is wrong with a key or a file, in a sentence. */
+/** A key is invalid, or a file cannot be decrypted. */
 export class AgeError extends Error {
   override readonly name = 'AgeError';
 
-  /** `locked`: it is whole, and for somebody else. */
+  /** @param kind - `locked` if none of the private keys matches the file; `damaged` for invalid input. */
   constructor(
     readonly kind: 'damaged' | 'locked',
     message: string,
@@ -19,17 +19,19 @@ export class AgeError extends Error {
 }
 
 export interface AgePair {
-  /** Public. */
+  /** The public key. */
   recipient: string;
-  /** Private. */
+  /** The private key. */
   identity: string;
 }
 
+/** Generates an X25519 key pair. */
 export async function newPair(): Promise<AgePair> {
   const identity = await generateX25519Identity();
   return { recipient: await identityToRecipient(identity), identity };
 }
 
+/** Whether `text` is a valid age public key. */
 export function isRecipient(text: string): boolean {
   try {
     new Encrypter().addRecipient(text);
@@ -39,7 +41,11 @@ export function isRecipient(text: string): boolean {
   }
 }
 
-/** The private keys of a file as `age-keygen` writes it. @throws AgeError */
+/**
+ * Parses the private keys in a file written by `age-keygen`.
+ *
+ * @throws AgeError if there is no key or a line is invalid.
+ */
 export function identitiesIn(text: string): string[] {
   const lines = text.split(/\r?\n/).map((line) => line.trim());
   const keys = lines.filter((line) => line !== '' && !line.startsWith('#'));
@@ -48,14 +54,14 @@ export function identitiesIn(text: string): string[] {
     try {
       new Decrypter().addIdentity(key);
     } catch {
-      // It is a secret: neither what it looks like is told, nor what is wrong with it.
+      // The line may be a secret, so the error includes neither its content nor the parser's message.
       throw new AgeError('damaged', 'a line of it is no private key such as AGE-SECRET-KEY-1…');
     }
   }
   return keys;
 }
 
-/** `recipients`: public keys. */
+/** Encrypts `content` to the public keys in `recipients`. */
 export async function encryptTo(recipients: readonly string[], content: Uint8Array): Promise<Uint8Array> {
   const encrypter = new Encrypter();
   for (const recipient of recipients) encrypter.addRecipient(recipient);
@@ -63,8 +69,10 @@ export async function encryptTo(recipients: readonly string[], content: Uint8Arr
 }
 
 /**
- * `identities`: private keys. Nothing is handed out that was changed. What `file` fails with goes through.
- * @throws AgeError
+ * Decrypts a stream with the private keys in `identities`. Only authenticated plaintext is yielded. An error
+ * from `file` is rethrown unchanged.
+ *
+ * @throws AgeError if no key matches or the file is corrupt.
  */
 export async function* decrypted(
   identities: readonly string[],

@@ -1,4 +1,4 @@
-/** The folder that a process keeps its files in: made if need be, and one that it can write to. */
+/** Creates a process's data directory if needed, and checks that it is writable. */
 import { accessSync, constants, existsSync, mkdirSync, readdirSync } from 'node:fs';
 import path from 'node:path';
 import { StartRefusal } from './start-refusal.js';
@@ -14,7 +14,12 @@ const reasons: Record<string, string> = {
 
 const remedy = 'change that, or choose another folder with --data-dir';
 
-/** `isOwn` tells the names of the files that the process writes to. @throws StartRefusal */
+/**
+ * Creates the directory and checks that it and the process's existing files are writable.
+ *
+ * @param isOwn - Matches the names of the files that the process writes.
+ * @throws StartRefusal if they are not.
+ */
 export function prepareFolder(folder: string, isOwn: RegExp): void {
   try {
     makeFolder(path.resolve(folder));
@@ -22,7 +27,7 @@ export function prepareFolder(folder: string, isOwn: RegExp): void {
   } catch (error) {
     throw folderRefusal(folder, error);
   }
-  // Files that another user made, as root did once, are found here and not in the middle of the start.
+  // Detect files owned by another user, such as root, now instead of halfway through startup.
   for (const name of readdirSync(folder).filter((found) => isOwn.test(found))) {
     const file = path.join(folder, name);
     try {
@@ -33,7 +38,7 @@ export function prepareFolder(folder: string, isOwn: RegExp): void {
   }
 }
 
-/** One after the other, so that an error is that of the folder that cannot be made. */
+/** Creates the directory one level at a time, so that an error refers to the level that failed. */
 function makeFolder(folder: string): void {
   if (existsSync(folder)) {
     readdirSync(folder);
@@ -47,7 +52,7 @@ function makeFolder(folder: string): void {
   }
 }
 
-/** What the file system said of a folder or a file in it, for the person who started the process. */
+/** Converts a file system error for the path `at` into a user-facing startup error. */
 export function folderRefusal(at: string, error: unknown): StartRefusal {
   const { code = '', message } = error as NodeJS.ErrnoException;
   return new StartRefusal(`${at} cannot be used, ${reasons[code] ?? message}: ${remedy}`, { cause: error });

@@ -1,14 +1,14 @@
-/** For programs that work beside others that somebody waits for. */
+/** Lowers the CPU priority of background processes that share a host with latency-sensitive ones. */
 import { constants, setPriority } from 'node:os';
 
 /**
- * All other work goes before that of the process. Said as soon as it was started, it holds for all its
- * threads, which take it over as they begin.
+ * Sets a process to below-normal priority. Call it right after spawning the process, so that all of its
+ * threads inherit the priority when they start.
  */
 export function giveWay(pid: number | undefined): void {
   try {
     if (pid !== undefined) setPriority(pid, constants.priority.PRIORITY_BELOW_NORMAL);
   } catch {
-    // It has ended already, or this is not allowed: it works all the same.
+    // The process has already exited, or the change is not permitted. The lower priority is optional.
   }
 }

@@ -1,17 +1,17 @@
-/** Binding a server to its address, with an error that a person can act on. */
+/** Binds a server to an address, and converts failures into actionable error messages. */
 import { hostAndPort } from '../core/address.js';
 import { StartRefusal } from './start-refusal.js';
 import type { AddressInfo, Server } from 'node:net';
 
-/** What a machine without IPv6 says of `::`. */
+/** Error codes for binding `::` on a host without IPv6. */
 const noSuchFamily = new Set(['EAFNOSUPPORT', 'EADDRNOTAVAIL']);
 
-/** `host`: it is none of this machine, whatever the port. */
+/** The kind of bind failure. `host` means that the address is not local, so no port would work. */
 type AddressFault = 'host' | 'taken' | 'forbidden' | 'other';
 
 export class AddressError extends StartRefusal {
   constructor(
-    /** Without what to do about it. */
+    /** The description of the problem, without the suggested fix. */
     readonly finding: string,
     remedy: string,
     readonly fault: AddressFault,
@@ -21,7 +21,12 @@ export class AddressError extends StartRefusal {
   }
 }
 
-/** Resolves with the port; rejects with AddressError. `::`: all, those of IPv4 too. */
+/**
+ * Starts listening and resolves with the bound port. `::` listens on all IPv6 and IPv4 addresses, and falls
+ * back to `0.0.0.0` without IPv6.
+ *
+ * @throws AddressError if the address cannot be bound.
+ */
 export function listenOn(server: Server, host: string, port: number): Promise<number> {
   return new Promise((resolve, reject) => {
     const failed = (error: NodeJS.ErrnoException) => {

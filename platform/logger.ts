@@ -1,6 +1,6 @@
 /**
- * Logs: a constant message and the data in fields, one JSON object per line for machines, or readable lines
- * for a person at a terminal.
+ * Structured logging. Each entry has a constant message and variable fields. The output is one JSON object
+ * per line, or a human-readable format for terminals.
  */
 import { pino } from 'pino';
 
@@ -11,7 +11,7 @@ export type LogLevel = (typeof logLevels)[number];
 export const logFormats = ['auto', 'json', 'pretty'] as const;
 export type LogFormat = (typeof logFormats)[number];
 
-/** Lines by level, shown or not. */
+/** Number of log entries by level, including those below the configured level. */
 export type LogCounts = Record<'debug' | 'info' | 'warn' | 'error', number>;
 
 export function newLogCounts(): LogCounts {
@@ -23,18 +23,18 @@ export interface Logger {
   info(message: string, fields?: Fields): void;
   warn(message: string, fields?: Fields): void;
   error(message: string, fields?: Fields): void;
-  /** A logger that adds these fields to every line. */
+  /** Returns a child logger that adds `fields` to every entry. */
   with(fields: Fields): Logger;
 }
 
 export interface LoggerOptions {
   level: LogLevel;
   format: LogFormat;
-  /** On every line: which program and which worker this is. */
+  /** Fields added to every entry, which identify the process. */
   fields: Fields;
-  /** Where lines go; standard output if it is left out. */
+  /** Receives each formatted line. Defaults to standard output. */
   write?: (line: string) => void;
-  /** Counted into. */
+  /** Counters to increment for each entry. */
   counts?: LogCounts;
 }
 
@@ -66,8 +66,8 @@ function wrap(inner: pino.Logger, counts: LogCounts): Logger {
 }
 
 /**
- * Written at once, so that the line that explains an exit is not lost; a log that cannot be written stops
- * nobody.
+ * Returns a writer for standard output. It is synchronous, so that the last entry before an exit is not lost.
+ * Write errors are ignored.
  */
 function standardOutput(): (line: string) => void {
   const destination = pino.destination({ fd: 1, sync: true });
@@ -76,12 +76,12 @@ function standardOutput(): (line: string) => void {
     try {
       destination.write(line);
     } catch {
-      // A full disk or a reader that went away: there is nowhere left to say so.
+      // The disk is full or the reader has exited, and there is nowhere to report that.
     }
   };
 }
 
-/** `21:03:44.120 info  worker-1 ring adopted version=12 epoch=40` */
+/** Reformats JSON lines as `21:03:44.120 info  worker-1 ring adopted version=12 epoch=40`. */
 function prettyWriter(write: (line: string) => void): (line: string) => void {
   return (line) => {
     const { time, level, msg, name, ...fields } = JSON.parse(line) as Record<string, unknown>;

@@ -1,13 +1,17 @@
 /**
- * A lock that ends with its process, however that ends. Node offers no file locks of its own, SQLite does: an
- * exclusive transaction on a database without content holds the operating system's lock and writes nothing.
+ * A file lock that is released when its process exits for any reason. Node has no file locking API, so it
+ * uses SQLite: an exclusive transaction on an empty database acquires an operating system lock without
+ * writing data.
  */
 import Database from 'better-sqlite3';
 
 export class ProcessLock {
   private constructor(private readonly database: Database.Database) {}
 
-  /** Null if another process, or another lock of this one, holds it. Throws if the file cannot be opened. */
+  /**
+   * Acquires the lock without blocking. Returns null if it is already held, by this or another process.
+   * Throws if the file cannot be opened.
+   */
   static tryAcquire(path: string): ProcessLock | null {
     const database = new Database(path, { timeout: 0 });
     try {

@@ -1,9 +1,11 @@
 /**
- * What every program does the same at its start and its unplanned end: settings read or a clear refusal, a
- * line for the log when something is broken, and the exit codes.
+ * Startup and termination logic shared by all processes: reading settings, reporting fatal errors and
+ * handling signals. The exit codes are:
  *
- *   0  told to stop, and stopped in order        1  cannot go on (a broken invariant, a failed disk): be
- *   restarted 2  started with settings it cannot use         3  to be started again at once
+ *   0  graceful shutdown on request
+ *   1  fatal error, such as a violated invariant or a disk failure; restart the process
+ *   2  invalid configuration
+ *   3  immediate restart requested
  */
 import { readFileSync } from 'node:fs';
 import { AssertionError } from '../core/assert.js';
@@ -13,24 +15,27 @@ import type { Settings, Values } from './configuration/setting.js';
 import type { Logger } from './logger.js';
 
 export const failureExitCode = 1;
-/** Nothing is wrong: its next start finds other files. */
+/**
+ * Exit code that requests an immediate restart, so that the process starts with different data files. Not an
+ * error.
+ */
 export const againExitCode = 3;
 
 export interface StartedWith<S extends Settings> {
   values: Values<S>;
-  /** Texts of the settings that somebody gave. */
+  /** The unparsed text of each explicitly given setting, by key. */
   given: ReadonlyMap<string, string>;
   warnings: string[];
 }
 
 /**
- * Reads this process's settings. Ends the process on --help, and with code 2 and all reasons if they cannot
- * be used.
+ * Reads this process's settings. Exits after printing --help, and exits with code 2 after printing all errors
+ * if the settings are invalid.
  */
 export function readSettings<S extends Settings>(
   program: ProgramDescription,
   settings: S,
-  /** What does not fit together, in sentences. */
+  /** Cross-field validation. Returns one message per problem. */
   check: (values: Values<S>) => string[],
 ): StartedWith<S> {
   const configuration = readConfiguration(program, settings, {
@@ -48,7 +53,7 @@ export function readSettings<S extends Settings>(
   return configuration;
 }
 
-/** Ends the process with code 2: it was started in a way that it cannot serve. */
+/** Prints the configuration errors and exits with code 2. */
 export function refuse(programName: string, problems: readonly string[]): never {
   for (const problem of problems) process.stderr.write(`${programName}: ${problem}\n`);
   process.stderr.write(`${programName}: --help-all lists all settings\n`);
@@ -56,8 +61,10 @@ export function refuse(programName: string, problems: readonly string[]): never 
 }
 
 /**
- * Ends the process with code 2 for something that a person has to put right first: one sentence, and to the
- * launcher too, where there is one. That one tries again if it may pass by itself.
+ * Logs why the process cannot start, reports it to the launcher if there is one, and exits with code 2.
+ *
+ * @param mayPass - Whether the problem may be transient. Under a launcher, the exit code is then 1, which
+ *   makes the launcher retry.
  */
 export async function refuseToStart(logger: Logger, reason: string, mayPass = false): Promise<never> {
   logger.error('the process refuses to start', { reason });
@@ -81,6 +88,7 @@ export function failProcess(logger: Logger, error: unknown): never {
   process.exit(failureExitCode);
 }
 
+/** Returns the log fields for a thrown value. */
 export function describeFailure(error: unknown): Record<string, unknown> {
   if (!(error instanceof Error)) return { reason: String(error) };
   const details = error instanceof AssertionError ? { details: error.details } : {};
@@ -88,8 +96,8 @@ export function describeFailure(error: unknown): Record<string, unknown> {
 }
 
 /**
- * A terminal that closes sends SIGHUP to what was started in it. Without a terminal (`nohup`, a service) the
- * process was meant to go on, and Node has forgotten that the signal was to be ignored.
+ * Calls `stop` on SIGHUP, but only if the process is attached to a terminal. Otherwise (`nohup`, a service)
+ * it must keep running, and a handler is needed because Node resets an inherited ignore disposition.
  */
 export function stopOnHangUp(stop: () => void): void {
   const isAtTerminal = process.stdin.isTTY || process.stdout.isTTY || process.stderr.isTTY;
@@ -98,18 +106,19 @@ export function stopOnHangUp(stop: () => void): void {
   });
 }
 
-/** Calls `stop` when a person, a service or a launcher that is gone wants this process to end. */
+/** Calls `stop` on a termination signal, or when the launcher that started this process has exited. */
 export function stopOnSignals(stop: (reason: string, launcherGone: boolean) => void): void {
   process.on('SIGTERM', () => stop('SIGTERM', false));
-  // A terminal sends this to the launcher and to its children alike; the launcher then stops its children in
-  // its own order.
+  // A terminal sends SIGINT to both the launcher and its children. Children ignore it, so that the launcher
+  // can stop them in order.
   process.on('SIGINT', () => {
     if (!process.connected) stop('SIGINT', false);
   });
   stopOnHangUp(() => {
     if (!process.connected) stop('SIGHUP', false);
   });
-  // Without a launcher there never was a channel. One that is closed already broke during this start.
+  // `connected` is undefined without a launcher, and false if the launcher exited during this process's
+  // startup.
   const { connected } = process as { connected?: boolean };
   const launcherGone = () => stop('the launcher is gone', true);
   if (connected === true) process.on('disconnect', launcherGone);

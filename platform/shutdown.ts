@@ -1,8 +1,7 @@
 /**
- * The orderly end of a process: steps run one after the other in the order they were added, each with a bound
- * on its time, so that the process ends whatever a step does. A second request to stop ends it at once,
- * unless it comes so soon that it is the same one: a terminal and whoever passes signals on often both tell a
- * process.
+ * Graceful shutdown. The steps run sequentially in the order in which they were added, each with a timeout,
+ * so the process exits even if a step hangs. A second stop request exits immediately, unless it arrives
+ * within `echoMs` of the first: a terminal and a parent process often both deliver the same signal.
  *
  *   running ──stop──▶ stopping (step 1, step 2, …) ──▶ exit
  */
@@ -31,15 +30,12 @@ export class Shutdown {
     return this.stopping;
   }
 
-  /**
-   * Adds the next step. One that fails or takes longer than `timeoutMs` is logged, and the following ones
-   * run.
-   */
+  /** Appends a step. If it throws or exceeds `timeoutMs`, that is logged and the shutdown continues. */
   addStep(name: string, timeoutMs: number, run: () => void | Promise<void>): void {
     this.steps.push({ name, timeoutMs, run });
   }
 
-  /** Runs the steps and exits with `code`; called again, exits at once. */
+  /** Runs the steps and exits with `code`. A second call exits immediately, unless it is within `echoMs`. */
   async stop(reason: string, code: number): Promise<void> {
     if (this.stopping) {
       if (this.now() - this.stoppingSince < echoMs) return;

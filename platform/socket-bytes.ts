@@ -1,9 +1,11 @@
 /**
- * The bytes that arrive on a socket, read into one buffer that all sockets of the process share. Node gives
- * every read a buffer of 64 KiB of its own and passes it through a stream; with small requests that is a
- * tenth of a server's time. It can read into a buffer that it is given, but says so only for sockets that are
- * opened here (`onread`), not for accepted ones. Those are told in the same way, by the fields behind that
- * option, and only in releases of Node that this was tried on: in any other the bytes come as events.
+ * Reads from sockets into one buffer shared by the whole process. By default, Node allocates a 64 KiB buffer
+ * for every read and passes it through a stream, which takes about 10% of a server's time with small
+ * requests.
+ *
+ * Node's `onread` option avoids this, but is available only for outgoing sockets, not accepted ones. This
+ * module therefore sets the internal fields behind that option. It does so only on the Node versions on which
+ * it has been tested, and falls back to `data` events on others.
  */
 import type { Socket } from 'node:net';
 
@@ -12,7 +14,7 @@ const isTried = triedReleases.has(process.versions.node.split('.')[0] ?? '');
 const bufferBytes = 64 * 1024;
 const shared = Buffer.alloc(bufferBytes);
 
-/** How often something has arrived, on any socket: what comes close together is worth handling together. */
+/** Number of reads on all sockets. `EndOfTick` uses it to batch input that arrives in quick succession. */
 export const arrivals = { count: 0 };
 
 interface ReadingHandle {
@@ -21,14 +23,14 @@ interface ReadingHandle {
 
 type Fields = Record<symbol, unknown>;
 
-/** Of one socket; `release` hands what still comes to the socket's own readers. */
+/** A subscription to a socket's data. `release` returns further data to the socket's regular readers. */
 export interface SocketBytes {
   release(): void;
 }
 
 /**
- * Gives `onBytes` what arrives from now on; what it is given is overwritten after it has returned. To be
- * called in the turn in which the socket was accepted or its opening begun.
+ * Passes all further data of `socket` to `onBytes`. The buffer is reused after `onBytes` returns. Call this
+ * in the event loop iteration in which the socket was accepted or started to connect.
  */
 export function receiveBytes(socket: Socket, onBytes: (bytes: Buffer) => void): SocketBytes {
   let isReleased = false;
@@ -49,10 +51,10 @@ export function receiveBytes(socket: Socket, onBytes: (bytes: Buffer) => void): 
       return true;
     });
     if (!isShared) socket.on('data', countedBytes);
-    // Whoever found out what speaks here has put back what it looked at.
+    // Protocol detection may have read the first bytes and pushed them back with `unshift`.
     else if (socket.readableLength > 0) process.nextTick(readEarly);
   };
-  // A connection that is being opened may try several addresses, with a handle each.
+  // A connecting socket may try several addresses, each with a new handle.
   if (socket.connecting) socket.once('connect', install);
   else install();
   return {
@@ -63,7 +65,10 @@ export function receiveBytes(socket: Socket, onBytes: (bytes: Buffer) => void): 
   };
 }
 
-/** False if this release of Node may do it differently. `onCount` answers whether to go on reading. */
+/**
+ * Makes the socket read into the shared buffer. Returns false if this Node version is not supported.
+ * `onCount` receives the number of bytes read and returns whether to continue reading.
+ */
 function readIntoShared(socket: Socket, onCount: (count: number) => boolean): boolean {
   if (!isTried) return false;
   const symbols = new Map(Object.getOwnPropertySymbols(socket).map((symbol) => [symbol.description, symbol]));

@@ -1,10 +1,10 @@
 /**
- * The process cannot start before a person has put something right. The message says what that is, in one
- * sentence, and is all that anybody is told: there is nothing to look for in the program.
+ * A startup error that an administrator must fix. It is not a bug, so only its message is reported, without a
+ * stack trace.
  */
 export class StartRefusal extends Error {
   override readonly name = 'StartRefusal';
-  /** It may also pass by itself: whoever starts processes again had better try. */
+  /** Whether the problem may be transient, in which case a supervisor should retry. */
   readonly mayPass: boolean;
 
   constructor(message: string, options: ErrorOptions & { mayPass?: boolean } = {}) {

@@ -3,7 +3,7 @@
  * controllers that use the file. An update takes effect by an atomic rename, and is durable before it is
  * acknowledged.
  *
- *   lock ▶ read, compare the revision ▶ write a temporary file, fsync ▶ rename ▶ fsync the directory ▶ unlock
+ *   lock ▶ compare the revision ▶ write a temporary file, fsync ▶ rename ▶ fsync the directory ▶ unlock
  */
 import { open, readFile, rename } from 'node:fs/promises';
 import path from 'node:path';

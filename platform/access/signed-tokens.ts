@@ -1,43 +1,43 @@
 /**
- * Tokens that somebody else has signed: the API server for its ServiceAccounts, an issuer of OpenID Connect
- * for people and jobs. They are checked with the public keys that came along with the rules, so nobody is
- * asked.
+ * Verifies JSON Web Tokens (RFC 7519) issued by the Kubernetes API server for ServiceAccounts, or by an
+ * OpenID Connect provider. Verification is offline: the public keys are part of the access policy.
  */
 import { createLocalJWKSet, decodeJwt, decodeProtectedHeader, errors, jwtVerify } from 'jose';
 import type { JWTPayload, LocalJWKSet } from 'jose';
 import type { ServiceAccount } from './subject.js';
 
-/** A JSON Web Key without a private part. */
+/** A JSON Web Key (RFC 7517) without private key material. */
 export type PublicKey = Readonly<Record<string, unknown>>;
 
 export interface TokenIssuer {
   issuer: string;
-  /** A token has to be made for one of them. */
+  /** Accepted audiences. A token must list at least one of them. */
   audiences: readonly string[];
-  /** An API server: its tokens stand for ServiceAccounts. */
+  /** Whether the issuer is a Kubernetes API server, whose tokens identify ServiceAccounts. */
   isKubernetes: boolean;
   keys: readonly PublicKey[];
 }
 
+/** The contents of a verified token. */
 export interface SignedClaims {
   issuer: string;
-  /** Of the issuer's, those that the token is for. */
+  /** The issuer's accepted audiences that the token lists. */
   audiences: readonly string[];
-  /** Null if it stands for somebody else. */
+  /** The ServiceAccount that the token identifies; null for an OIDC token. */
   serviceAccount: ServiceAccount | null;
   claims: Readonly<Record<string, unknown>>;
-  /** Milliseconds since 1970. */
+  /** Expiry time, including the clock skew tolerance, in milliseconds since the Unix epoch. */
   endsAt: number;
-  /** With which it was signed. */
+  /** Identifies the signing key. */
   key: string;
 }
 
-/** Signatures with a public key alone: whoever can check a token must not be able to make one. */
+/** Only asymmetric algorithms are accepted, so that a verifier cannot forge tokens. */
 const algorithms = [
   ...['RS256', 'RS384', 'RS512', 'PS256', 'PS384', 'PS512'],
   ...['ES256', 'ES384', 'ES512', 'EdDSA', 'Ed25519'],
 ];
-/** Clocks may be so far apart. */
+/** Allowed clock skew between the issuer and this process. */
 const toleranceSeconds = 10;
 const accountSubject = /^system:serviceaccount:([-a-z\d]{1,63}):([-.a-z\d]{1,253})$/;
 
@@ -57,7 +57,7 @@ interface KnownIssuer extends TokenIssuer {
   keySet: LocalJWKSet;
 }
 
-/** Why a token is not taken, as a sentence for its owner. */
+/** A token was rejected. The message is meant for the client. */
 export class TokenRefused extends Error {
   override readonly name = 'TokenRefused';
 }
@@ -74,7 +74,7 @@ export class SignedTokens {
     }
   }
 
-  /** The key with which that was signed is still its issuer's. */
+  /** Whether the key that signed a previously verified token is still one of its issuer's keys. */
   isValid({ key }: SignedClaims): boolean {
     return this.keys.has(key);
   }
@@ -93,14 +93,18 @@ export class SignedTokens {
       throw new TokenRefused(`The token is not made for the audience '${issuer.audiences.join("' or '")}'.`);
     const isOver = ((payload.exp ?? 0) + toleranceSeconds) * 1_000 <= wallMs;
     if (isOver) throw new TokenRefused('The token has expired.');
-    // By the clock of another machine: said here, since what is found by the signature is remembered.
+    // Check `nbf` here, because the result of signature verification is cached and this failure is temporary.
     if ((payload.nbf ?? 0) > Math.floor(wallMs / 1_000) + toleranceSeconds)
       throw new TokenRefused('The token counts from later on (nbf), by the clock of this worker.');
     if (keyOf(issuer, header.kid) === undefined)
       throw new TokenRefused('The token is signed with a key that its issuer does not name.');
   }
 
-  /** @throws TokenRefused */
+  /**
+   * Verifies a token's signature and claims.
+   *
+   * @throws {@link TokenRefused} if the token is invalid.
+   */
   async verify(token: string, wallMs: number): Promise<SignedClaims> {
     this.expect(token, wallMs);
     const issuer = this.issuers.get(read(token).payload.iss ?? '');
@@ -153,7 +157,9 @@ function audiencesOf({ aud = [] }: JWTPayload, { audiences }: TokenIssuer): stri
   return audiences.filter((audience) => given.includes(audience));
 }
 
-/** A token has to name its key: several may fit. */
+/**
+ * Returns the key with the ID `kid`. Tokens must specify an ID, because several keys could match otherwise.
+ */
 function keyOf({ keys }: TokenIssuer, kid: string | undefined): PublicKey | undefined {
   return kid === undefined ? undefined : keys.find((key) => key.kid === kid);
 }

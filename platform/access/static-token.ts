@@ -1,17 +1,21 @@
-/** Tokens that a person gives to a program. The store knows nothing but their hashes. */
+/**
+ * Static bearer tokens, which an administrator issues to applications. The cluster stores only their hashes.
+ */
 import { createHash, randomBytes } from 'node:crypto';
 
 const tokenPattern = /^kv_[\w-]{43}$/;
 
-/** 32 random bytes: nobody guesses them, so a plain hash is enough. */
+/** Generates a token from 32 random bytes. It cannot be guessed, so an unsalted hash is sufficient. */
 export function newToken(): string {
   return `kv_${randomBytes(32).toString('base64url')}`;
 }
 
+/** Whether `text` has the format of a static token. */
 export function isToken(text: string): boolean {
   return tokenPattern.test(text);
 }
 
+/** Returns the token's SHA-256 hash in hexadecimal, as used in `tokenSha256`. */
 export function hashOfToken(token: string): string {
   return createHash('sha256').update(token).digest('hex');
 }

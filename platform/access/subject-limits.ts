@@ -1,8 +1,8 @@
-/** How much somebody may ask for in a second, of all workers together. */
+/** Per-subject rate limits, which apply to the total across all workers. */
 import { AccessDocumentError, fieldsIn, json } from './document-fields.js';
 
 export interface SubjectLimits {
-  /** Infinity where nothing is said, as below. */
+  /** For both limits, Infinity means unlimited. */
   requestsPerSecond: number;
   bytesPerSecond: number;
 }
@@ -13,7 +13,11 @@ const scales: Record<string, number> = {
   ...{ Ki: 2 ** 10, Mi: 2 ** 20, Gi: 2 ** 30 },
 };
 
-/** Throws {@link AccessDocumentError}. */
+/**
+ * Parses `spec.limits`. Returns null if it is absent.
+ *
+ * @throws {@link AccessDocumentError} if it is invalid.
+ */
 export function limitsIn(value: unknown, where: string): SubjectLimits | null {
   if (value === undefined) return null;
   const fields = fieldsIn(value, where, 'spec.limits', ['requestsPerSecond', 'bytesPerSecond']);
@@ -31,7 +35,7 @@ export function limitsIn(value: unknown, where: string): SubjectLimits | null {
   return { requestsPerSecond: read('requestsPerSecond'), bytesPerSecond: read('bytesPerSecond') };
 }
 
-/** The strictest of all counts; null if there is none. */
+/** Combines limits by taking the minimum of each. Returns null if all are null. */
 export function strictest(all: readonly (SubjectLimits | null)[]): SubjectLimits | null {
   const given = all.filter((limits) => limits !== null);
   if (given.length === 0) return null;

@@ -1,17 +1,17 @@
 /**
- * Who is meant by a rule: the owner of a token, a ServiceAccount of Kubernetes, or whom an issuer of OpenID
- * Connect vouches for, as a person writes it.
+ * Parses and matches the subjects of access documents: a static token, a Kubernetes ServiceAccount, or an
+ * OpenID Connect identity.
  */
 import type { SignedClaims } from './signed-tokens.js';
 import { AccessDocumentError, fieldsIn, json, textIn } from './document-fields.js';
 
-/** `*`: any. */
+/** A Kubernetes ServiceAccount. In a subject, `*` matches any namespace or name. */
 export interface ServiceAccount {
   namespace: string;
   name: string;
 }
 
-/** Whoever has this value in this claim, or among its values. */
+/** Matches OIDC tokens whose `claim` equals `value` or is an array that contains it. */
 export interface OidcClaim {
   issuer: string;
   audience: string;
@@ -21,7 +21,7 @@ export interface OidcClaim {
 
 export type Subject = { tokenSha256: string } | { serviceAccount: ServiceAccount } | { oidc: OidcClaim };
 
-/** What a token has to be made for. */
+/** The default token audience. */
 export const usualAudience = 'kvorum';
 
 const kinds = ['tokenSha256', 'serviceAccount', 'oidc'];
@@ -30,7 +30,11 @@ const accountPattern = /^(\*|[a-z\d]([-.a-z\d]{0,251}[a-z\d])?)$/;
 const issuerPattern = /^https:\/\/[!-~]{1,500}$/;
 const shortText = /^[ -~]{1,253}$/;
 
-/** Throws {@link AccessDocumentError}. */
+/**
+ * Parses one subject.
+ *
+ * @throws {@link AccessDocumentError} if it is invalid.
+ */
 export function subjectIn(value: unknown, where: string, path: string): Subject {
   const subject = fieldsIn(value, where, path, kinds);
   const given = Object.keys(subject);
@@ -41,7 +45,7 @@ export function subjectIn(value: unknown, where: string, path: string): Subject 
   const { tokenSha256 } = subject;
   if (typeof tokenSha256 === 'string' && /^[\da-f]{64}$/i.test(tokenSha256))
     return { tokenSha256: tokenSha256.toLowerCase() };
-  // 64 digits without a letter are a number in YAML, and no longer what was written.
+  // YAML parses a hash that consists only of decimal digits as a number, which loses digits.
   const quoted = typeof tokenSha256 === 'number' ? ': put it in quotes' : '';
   throw new AccessDocumentError(
     `${where}${path}.tokenSha256 is not 64 hexadecimal digits${quoted} ('kvorum token new' prints them)`,
@@ -71,9 +75,10 @@ function claimIn(value: unknown, where: string, path: string): OidcClaim {
   };
 }
 
-/** What a client has proved: that it owns a token, or what somebody has signed of it. */
+/** A client's authenticated identity: the hash of its static token, or the claims of its verified JWT. */
 export type Proof = { tokenSha256: string } | { signed: SignedClaims };
 
+/** Whether `subject` matches the authenticated identity. */
 export function isMeant(subject: Subject, proof: Proof): boolean {
   if ('tokenSha256' in proof) return 'tokenSha256' in subject && subject.tokenSha256 === proof.tokenSha256;
   const { serviceAccount, issuer, audiences, claims } = proof.signed;
@@ -91,7 +96,10 @@ export function isMeant(subject: Subject, proof: Proof): boolean {
   return isThere && oidc.issuer === issuer && audiences.includes(oidc.audience);
 }
 
-/** Some issuers let people call themselves by any address until it is looked at, and say so. */
+/**
+ * Whether the `email` claim can be trusted. Some issuers allow unverified addresses and flag them in
+ * `email_verified`.
+ */
 function isVerified({ email_verified: verified = true }: SignedClaims['claims']): boolean {
   return verified === true || verified === 'true';
 }

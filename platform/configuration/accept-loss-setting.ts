@@ -1,4 +1,4 @@
-/** By which a person accepts a loss of data that only the controller’s status can name. */
+/** The setting with which an administrator confirms data loss, using a code from the controller's status. */
 import { text } from './setting.js';
 
 export const acceptLossSetting = text({

@@ -1,4 +1,4 @@
-/** Who may do what, and what is written down of it; the launcher passes both on to the workers. */
+/** Settings for the access policy file and the audit log. The launcher forwards both to the workers. */
 import { auditLevels } from '../access/audit-log.js';
 import { choice, text } from './setting.js';
 

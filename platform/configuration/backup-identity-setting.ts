@@ -1,14 +1,14 @@
 /**
- * With which key encrypted backups are read. In the environment it may be the key itself; on a command line,
- * which everybody on the machine can read, it names a file.
+ * The setting for the decryption key of backups. In the environment it may be the key itself. On the command
+ * line, which is visible to all users of the host, it must be a file name.
  */
 import path from 'node:path';
 import { text } from './setting.js';
 
-/** Who reads backups finds it here; child processes inherit it. */
+/** Environment variable with the decryption key or its location. Child processes inherit it. */
 export const identityVariable = 'KVORUM_BACKUP_IDENTITY';
 
-/** Where the credentials of a bucket lie as files, likewise (`node/backup/credentials.ts`). */
+/** Environment variable with the directory of the bucket credentials. See `node/backup/credentials.ts`. */
 export const credentialsVariable = 'KVORUM_BACKUP_CREDENTIALS';
 
 export const backupIdentitySetting = {
@@ -22,13 +22,13 @@ export const backupIdentitySetting = {
 
 const isKey = (value: string) => /^AGE-SECRET-KEY-/i.test(value);
 
-/** What is wrong with how a program was called; '' if nothing is. */
+/** Returns an error message if a command-line argument contains a private key; otherwise ''. */
 export function identityProblem(words: readonly string[] = process.argv): string {
   if (!words.some((word) => /AGE-SECRET-KEY-/i.test(word))) return '';
   return `a private key on the command line can be read by everybody on this machine: name its file, or set ${identityVariable}`;
 }
 
-/** Hands it on to the processes that this one starts. */
+/** Exports the key or its absolute path in the environment, so that child processes inherit it. */
 export function passIdentityOn(value: string): void {
   if (value !== '') process.env[identityVariable] = isKey(value) ? value : path.resolve(value);
 }

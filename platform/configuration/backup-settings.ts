@@ -1,4 +1,4 @@
-/** Where a store on one machine is backed up to by itself, when, and for how long. */
+/** Settings for the automatic backups of a local cluster: target, schedule, retention and encryption. */
 import { duration, listOf, SettingError, text } from './setting.js';
 
 const group = 'Backups:';
@@ -45,7 +45,9 @@ export const backupSettings = {
   }),
 };
 
-/** Whoever encrypts looks closer: the library for that is large, and loaded only where it is used. */
+/**
+ * A syntax check only. The age library validates keys fully, but is large and is loaded only for encryption.
+ */
 const recipient = /^age1[02-9ac-hj-np-z]{58,}$/;
 
 function recipientOf(key: string): string {

@@ -1,17 +1,17 @@
-/** The command line: options made from a table of settings, parsed and explained by commander. */
+/** Parses command-line options and generates help text from a table of settings, using commander. */
 import { Command, CommanderError, Option } from 'commander';
 import { fileNames, flagNames, kebabCase } from './setting-name.js';
 import type { Setting, Settings } from './setting.js';
 
 export interface ProgramDescription {
-  /** As a person types it. */
+  /** The command name. */
   name: string;
   description: string;
-  /** After the options in --help. */
+  /** Text printed after the options in --help. */
   closing?: string;
-  /** Keys of the settings that --help shows, all if left out; --help-all shows the rest too. */
+  /** Keys of the settings that --help lists; defaults to all. --help-all also lists the rest. */
   usual?: readonly string[];
-  /** What --version answers; there is no such option if left out. */
+  /** Output of --version. If omitted, the option does not exist. */
   version?: string;
 }
 
@@ -83,7 +83,7 @@ function opposite(form: string): string {
   return form.startsWith('--no-') ? form.replace('--no-', '--') : form.replace('--', '--no-');
 }
 
-/** How commander names the option in what it returns. */
+/** Returns the property name under which commander reports the option. */
 function attributeName(name: string): string {
   return kebabCase(name).replace(/-([a-z])/g, (_, letter: string) => letter.toUpperCase());
 }

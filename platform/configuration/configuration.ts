@@ -1,9 +1,9 @@
 /**
- * Reads a program's settings, in one order of precedence:
+ * Reads a process's settings with this precedence:
  *
  *   command line  >  KVORUM_… environment  >  file (--config)  >  defaults
  *
- * and says everything that is wrong at once, each with where it came from.
+ * All errors are reported together, each with the source of the invalid value.
  */
 import { parse as parseYaml } from 'yaml';
 import { parseCommandLine } from './command-line.js';
@@ -12,13 +12,13 @@ import { SettingError } from './setting.js';
 import type { ProgramDescription } from './command-line.js';
 import type { Settings, Values } from './setting.js';
 
-/** Exit code of a program that was started with settings it cannot use. */
+/** Exit code for an invalid configuration. */
 export const configurationExitCode = 2;
 
 export interface ConfigurationInput {
   commandArguments: readonly string[];
   environment: Readonly<Record<string, string | undefined>>;
-  /** Throws if there is no such file. */
+  /** Reads a text file. Throws if it does not exist. */
   readFile: (path: string) => string;
 }
 
@@ -26,7 +26,7 @@ export type Configuration<S extends Settings> =
   | {
       type: 'values';
       values: Values<S>;
-      /** Keys whose value somebody gave, with its text. */
+      /** The unparsed text of each explicitly given setting, by key. */
       given: ReadonlyMap<string, string>;
       warnings: string[];
     }
@@ -35,7 +35,7 @@ export type Configuration<S extends Settings> =
 
 interface Given {
   text: string;
-  /** Where it stands, for messages. */
+  /** The flag, variable or file entry that supplied the value, for error messages. */
   origin: string;
 }
 
@@ -54,7 +54,7 @@ export function readConfiguration<S extends Settings>(
   if (commandLine.type === 'help') return commandLine;
   if (commandLine.type === 'wrong') return { type: 'wrong', problems: [commandLine.problem] };
   const sources: Sources = { given: new Map(), problems: [], warnings: [] };
-  // Later ones overwrite earlier ones.
+  // Read the sources from lowest to highest precedence: later ones overwrite earlier ones.
   const configFile = commandLine.configFile ?? input.environment[`${environmentPrefix}CONFIG`] ?? '';
   if (configFile !== '') readFileInto(sources, settings, configFile, input.readFile);
   readEnvironmentInto(sources, settings, input.environment);
@@ -116,7 +116,7 @@ function firstLine(error: unknown): string {
   return message.split('\n')[0] ?? message;
 }
 
-/** The text that a value of the file would be on the command line. */
+/** Converts a value from the configuration file to its command-line form. Returns null for nested values. */
 function textOf(value: unknown): string | null {
   if (typeof value === 'string') return value;
   if (typeof value === 'number' || typeof value === 'boolean') return String(value);
@@ -139,8 +139,8 @@ function readEnvironmentInto(
     const [origin] = set;
     if (origin !== undefined) sources.given.set(key, { text: environment[origin] ?? '', origin });
   }
-  // Only a warning: another program's settings may be in the same environment, and Kubernetes adds variables
-  // of its own.
+  // Unknown variables cause only a warning: they may belong to another Kvorum process, and Kubernetes injects
+  // variables for Services.
   for (const name of Object.keys(environment)) {
     if (name.startsWith(environmentPrefix) && !known.has(name)) {
       sources.warnings.push(`${name} is not a setting of this program`);

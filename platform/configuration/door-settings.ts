@@ -1,4 +1,4 @@
-/** Whom the interfaces without credentials answer, see `platform/http/browser-guard.ts`. */
+/** Settings for the allowed hosts and origins of the HTTP servers. See `platform/http/browser-guard.ts`. */
 import { listOf, SettingError } from './setting.js';
 
 const origin = /^(?:\*|[a-z][a-z\d+.-]*:\/\/[^\s/?#,@]{1,253})$/i;

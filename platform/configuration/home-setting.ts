@@ -1,6 +1,6 @@
 /**
- * Where the ring store of a cluster is, as whoever starts its processes names it. It keeps a copy of a
- * cluster apart from its original, so it must never come from the data that was copied.
+ * The setting for the deployment ID, which identifies a cluster's ring store and is supplied by the launcher
+ * or operator. It isolates a clone from the original cluster, so it must never be derived from cloned data.
  */
 import { text } from './setting.js';
 

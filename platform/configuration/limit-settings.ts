@@ -1,4 +1,4 @@
-/** Every limit of the protocol as a setting, so that all three programs take them in the same words. */
+/** Exposes every protocol limit as a setting, with the same name in the launcher, controller and worker. */
 import { defaultLimits, limitProblems, valueBytesMost } from '../../core/limits.js';
 import type { Limits } from '../../core/limits.js';
 import { byteSize, duration, integer } from './setting.js';
@@ -49,8 +49,9 @@ const descriptions: Record<keyof Limits, string> = {
 };
 
 /**
- * What is safe to raise and fatal to lower. With less, streams, probes and changes of the ring end before
- * there can be an answer, all writes are refused, or a disk is filled to the last byte.
+ * Minimum values of the limits that are safe to raise but dangerous to lower. With smaller values,
+ * connections, probes and ring updates time out before a response can arrive, all writes are rejected, or the
+ * disk fills up completely.
  */
 const least: Partial<Record<keyof Limits, number>> = {
   heartbeatMs: 50,
@@ -83,9 +84,9 @@ export const limitSettings = Object.fromEntries(
 ) as LimitSettings;
 
 /**
- * Two of the largest values that any setting allows: some may have been stored before the bounds were
- * lowered. A stream that closes on one of them closes again and again, and a worker that takes no log with
- * one in it is never level with the others.
+ * Minimum size of the peer queue and apply lag limits: twice the largest value that any configuration allows,
+ * because such values may have been stored before the limits were lowered. Otherwise a peer connection would
+ * close on every attempt to send one, and a replica that cannot accept it would never catch up.
  */
 const valuesBytesLeast = 2 * valueBytesMost;
 
@@ -98,7 +99,7 @@ export const largestValueOptions: readonly string[] = [
   ]),
 ];
 
-/** The limits among a program's values, and what does not fit together. */
+/** Extracts and validates the limits, and raises the two buffer limits to at least `valuesBytesLeast`. */
 export function limitsOf(values: Limits): { limits: Limits; problems: string[] } {
   const limits = Object.fromEntries(limitKeys.map((key) => [key, values[key]])) as unknown as Limits;
   const problems = limitProblems(limits);

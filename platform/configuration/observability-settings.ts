@@ -1,10 +1,10 @@
-/** What every program can be told about logs, metrics and traces; the launcher passes it on. */
+/** Settings for logs, metrics and traces, common to all processes. The launcher forwards them. */
 import { logFormats, logLevels } from '../logger.js';
 import { choice, flag, ratio, text } from './setting.js';
 
 const group = 'Logs, metrics, traces:';
 
-/** The launcher has logs of its own. */
+/** Log settings. They are separate because the launcher manages its processes' logs itself. */
 export const logSettings = {
   logLevel: choice({ description: 'least level that is logged', default: 'info', choices: logLevels, group }),
   logFormat: choice({

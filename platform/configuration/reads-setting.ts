@@ -1,4 +1,6 @@
-/** What gives a worker the right to answer reads; the launcher passes it on. */
+/**
+ * The setting for the read mode: read leases or quorum confirmation. The launcher forwards it to the workers.
+ */
 import { readRights } from '../../core/replication/primary/read-lease.js';
 import { choice } from './setting.js';
 

@@ -1,4 +1,7 @@
-/** From which backup a new store is made. Whoever starts the controller writes it; people use `restore`. */
+/**
+ * The controller's setting for the backup from which a new cluster is restored. The launcher sets it; users
+ * run `kvorum restore` instead.
+ */
 import { text } from './setting.js';
 
 export const restoreSetting = text({

@@ -1,13 +1,14 @@
 /**
- * The names that one setting goes by. In code and in the file a time is `leaseMs`; since its value may carry
- * a unit, the short name `lease` is accepted everywhere and is the one that --help shows.
+ * Derives a setting's flag, environment variable and file key from its name in code. A duration's name ends
+ * in `Ms`. Because its value may include a unit, the name without that suffix is also accepted everywhere,
+ * and is the one that --help shows.
  *
  *   leaseMs   →  --lease, --lease-ms   KVORUM_LEASE, KVORUM_LEASE_MS   lease, leaseMs
  */
 
 export const environmentPrefix = 'KVORUM_';
 
-/** The names in the file, the one to show first. */
+/** Returns the setting's keys in a configuration file, with the preferred one first. */
 export function fileNames(key: string): string[] {
   return key.endsWith('Ms') ? [key.slice(0, -2), key] : [key];
 }

@@ -1,34 +1,36 @@
 /**
- * One setting of a program: how its text is read, what it is when nobody says, and the sentence that `--help`
- * shows. The same text is accepted on the command line, in the environment and in the file.
+ * Defines settings: each has a parser, a default and a help text. The same syntax is accepted on the command
+ * line, in the environment and in the configuration file.
  */
 
-/** What is wrong with a value, as the end of a sentence that begins with the setting's name. */
+/**
+ * A setting's value is invalid. The message is a fragment to which the caller prepends the setting's name.
+ */
 export class SettingError extends Error {
   override readonly name = 'SettingError';
 }
 
 export interface Setting<T> {
-  /** Shown by --help. */
+  /** The help text. */
   description: string;
-  /** Shown by --help for the value; '' for a switch that takes none. */
+  /** Name of the value in --help; '' for a boolean flag. */
   placeholder: string;
-  /** Heading that --help shows it under. */
+  /** Heading under which --help lists the option. */
   group: string;
-  /** What the option says on the command line if it has no value; else it must have one. */
+  /** The value used if the option is given without one. If omitted, the option requires a value. */
   textAlone?: string;
-  /** As the text that would give it; null if there is no default. */
+  /** The default in its text form; null if there is no default. */
   defaultText: string | null;
-  /** Throws SettingError. */
+  /** Parses a value. Throws SettingError if it is invalid. */
   parse: (text: string) => T;
-  /** The value if nobody gives one. */
+  /** The value used if the setting is not given. */
   defaultValue: T;
 }
 
 export type Settings = Record<string, Setting<unknown>>;
 export type Values<S extends Settings> = { [K in keyof S]: S[K] extends Setting<infer T> ? T : never };
 
-/** Of settings that nobody has given. */
+/** Returns the default value of every setting. */
 export function defaultsOf<S extends Settings>(settings: S): Values<S> {
   const values = Object.entries(settings).map(([key, { defaultValue }]) => [key, defaultValue]);
   return Object.fromEntries(values) as Values<S>;
@@ -41,7 +43,7 @@ export interface Range {
 
 const unbounded: Range = { min: 0, max: Number.MAX_SAFE_INTEGER };
 
-/** `textOf`: how a bound is told. */
+/** Checks that `value` is an integer within `range`. `textOf` formats the bounds in the error message. */
 function within(
   value: number,
   range: Range,
@@ -62,7 +64,7 @@ export function parseInteger(text: string, range: Range = unbounded): number {
 const dayMs = 86_400_000;
 const durationUnits = { ms: 1, s: 1_000, m: 60_000, h: 3_600_000, d: dayMs } as const;
 
-/** Milliseconds from '500ms', '1.5s', '2m', '1h', '7d' or a plain number of milliseconds. */
+/** Parses a duration such as '500ms', '1.5s', '2m', '1h' or '7d' into milliseconds, the default unit. */
 export function parseDurationMs(text: string, range: Range = unbounded): number {
   const parts = /^(\d{1,12}(?:\.\d{1,6})?)\s*(ms|s|m|h|d)?$/.exec(text.trim());
   const unit = (parts?.[2] ?? 'ms') as keyof typeof durationUnits;
@@ -73,7 +75,7 @@ export function parseDurationMs(text: string, range: Range = unbounded): number 
 
 const byteUnits = { B: 1, KiB: 1024, MiB: 1024 ** 2, GiB: 1024 ** 3 } as const;
 
-/** Bytes from '64KiB', '8MiB', '1GiB' or a plain number of bytes. */
+/** Parses a size such as '64KiB', '8MiB' or '1GiB' into bytes, the default unit. */
 export function parseBytes(text: string, range: Range = unbounded): number {
   const parts = /^(\d{1,16})\s*(B|KiB|MiB|GiB)?$/.exec(text.trim());
   const unit = (parts?.[2] ?? 'B') as keyof typeof byteUnits;
@@ -101,7 +103,7 @@ export function integer(options: Basics & { default: number; range?: Range }): S
   };
 }
 
-/** From 0 to 1. */
+/** Defines a setting for a number from 0 to 1. */
 export function ratio(options: Basics & { default: number }): Setting<number> {
   return {
     ...basics(options),
@@ -115,7 +117,7 @@ export function ratio(options: Basics & { default: number }): Setting<number> {
   };
 }
 
-/** In milliseconds; its name ends in Ms. */
+/** Defines a duration setting, in milliseconds. Its key must end in `Ms`. */
 export function duration(options: Basics & { defaultMs: number; range?: Range }): Setting<number> {
   return {
     ...basics(options),
@@ -136,7 +138,7 @@ function byteText(value: number): string {
   return unit === undefined ? String(value) : `${value / byteUnits[unit]}${unit}`;
 }
 
-/** In bytes. */
+/** Defines a size setting, in bytes. */
 export function byteSize(options: Basics & { default: number; range?: Range }): Setting<number> {
   const { default: value } = options;
   return {
@@ -148,7 +150,7 @@ export function byteSize(options: Basics & { default: number; range?: Range }): 
   };
 }
 
-/** Free text; `default: null` makes it a setting that may be left out. */
+/** Defines a string setting. With `default: null`, its value is null unless it is given. */
 export function text<D extends string | null>(
   options: Basics & { default: D; placeholder: string; pattern?: RegExp; expected?: string },
 ): Setting<D | string> {
@@ -181,7 +183,9 @@ export function choice<const C extends string>(
   };
 }
 
-/** `--name` and `--no-name` on the command line; true or false elsewhere. */
+/**
+ * Defines a boolean setting: `--name` or `--no-name` on the command line, and `true` or `false` elsewhere.
+ */
 export function flag(options: Basics & { default: boolean }): Setting<boolean> {
   return {
     ...basics(options),
@@ -196,7 +200,7 @@ export function flag(options: Basics & { default: boolean }): Setting<boolean> {
   };
 }
 
-/** Items separated by commas; a list in the file. */
+/** Defines a list setting. Items are separated by commas; the configuration file also accepts a list. */
 export function listOf<T>(
   options: Basics & { placeholder: string; parseItem: (text: string) => T },
 ): Setting<T[]> {

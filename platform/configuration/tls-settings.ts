@@ -1,9 +1,9 @@
-/** How clients speak with a worker; the launcher passes it on. */
+/** TLS settings of a worker's client port. The launcher forwards them. */
 import type { CertificateFiles } from '../tls/server-certificate.js';
 import { choice, text } from './setting.js';
 import type { Setting } from './setting.js';
 
-/** `optional`: each client as it likes, on the same port. */
+/** The client TLS modes. `optional` accepts both TLS and plaintext on the same port. */
 export const tlsModes = ['none', 'optional', 'required'] as const;
 export type TlsMode = (typeof tlsModes)[number];
 
@@ -31,11 +31,16 @@ export const tlsSettings = {
 
 export type TlsValues = CertificateFiles & { tls: TlsMode | null };
 
+/** Returns the effective TLS mode, which defaults to `required` if a certificate is configured. */
 export function tlsModeOf({ tls, tlsCert }: TlsValues): TlsMode {
   return tls ?? (tlsCert === '' ? 'none' : 'required');
 }
 
-/** What is wrong with these values, in sentences. `hasOwn`: it makes a certificate where none is given. */
+/**
+ * Validates the TLS settings and returns one message per problem.
+ *
+ * @param hasOwn - Whether the caller generates a certificate if none is configured.
+ */
 export function tlsProblems({ tls, tlsCert, tlsKey }: TlsValues, hasOwn = false): string[] {
   if ((tlsCert === '') !== (tlsKey === '')) return ['--tls-cert and --tls-key go together'];
   const isMissing = tlsCert === '' && tls !== null && tls !== 'none' && !hasOwn;

@@ -15,7 +15,7 @@ export interface Question {
   /** A client's `Authorization` header to send instead of the cluster's own; null to send none. */
   onBehalfOf?: string | null;
   timeoutMs: number;
-  /** Of the answer. */
+  /** Maximum size of the response body. */
   bytesMax: number;
 }
 
@@ -63,7 +63,7 @@ async function send(
   const answered = once(sent, 'response') as Promise<[IncomingMessage]>;
   sent.end();
   const [answer] = await answered;
-  // Whoever reads the answer hears of what breaks it.
+  // Later errors are reported to the reader of the response stream.
   sent.on('error', () => undefined);
   return answer;
 }

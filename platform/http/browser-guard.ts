@@ -1,16 +1,17 @@
 /**
- * Doors without credentials, seen from a browser: any page that a person looks at can send requests to this
- * machine, with that person's reach. Programs send none of the fields that browsers add, and are never asked.
+ * Protects unauthenticated endpoints from browser-based attacks: any website that a user visits can send
+ * requests to the hosts that the user can reach. Other clients do not send the browser headers and are not
+ * subject to the origin check.
  *
- *   a page of another origin            `Origin`, or `Sec-Fetch-Site`, says so
- *   a name that was made to lead here   `Host` is none of this machine's, on a connection to loopback
+ *   cross-origin request   detected by `Origin` or `Sec-Fetch-Site`
+ *   DNS rebinding          detected by a `Host` that is not a local name, on a loopback connection
  *
- * Pages of origins that are allowed get in, and their browser lets them read the answers (CORS).
+ * Requests from allowed origins are accepted, and receive the CORS headers needed to read the response.
  */
 import type { IncomingMessage } from 'node:http';
 import type { Socket } from 'node:net';
 
-/** What the guard reads of a request; null where the field is missing. */
+/** The request properties that the guard checks. A missing header is null. */
 export interface Visit {
   method: string;
   host: string | null;
@@ -20,11 +21,11 @@ export interface Visit {
   fetchMode: string | null;
 }
 
-/** Whom a program answers besides itself. */
+/** The hosts and origins that a server accepts in addition to its own. */
 export interface Doors {
-  /** Further names by which a person reaches this machine; `*` for any. */
+  /** Additional host names of this machine; `*` allows any. */
   allowedHosts?: readonly string[];
-  /** Other sites whose pages may use the interface, like `https://app.example`; `*` for any. */
+  /** Origins that may make cross-origin requests, such as `https://app.example`; `*` allows any. */
   allowedOrigins?: readonly string[];
 }
 
@@ -32,7 +33,7 @@ const localName = /^(?:localhost|.+\.localhost|127(?:\.\d{1,3}){3}|\[::1\])$/i;
 const localAddress = /^(?:::ffff:)?127\.|^::1$/;
 const withoutPort = (host: string) => host.replace(/:\d*$/, '');
 
-/** The connection ends at an address that only this machine has. */
+/** Whether the connection's local address is a loopback address. */
 export function isLoopback(socket: Socket): boolean {
   return localAddress.test(socket.localAddress ?? '');
 }
@@ -43,7 +44,7 @@ export function visitOf({ method = '', headers }: IncomingMessage): Visit {
   return { method, host, origin, fetchSite: field('sec-fetch-site'), fetchMode: field('sec-fetch-mode') };
 }
 
-/** A page asks that came from elsewhere, whether it may or not. */
+/** Whether the request is cross-origin, regardless of whether that origin is allowed. */
 export function isOtherPage({ host, origin }: Pick<Visit, 'host' | 'origin'>): boolean {
   return origin !== null && origin.replace(/^https?:\/\//, '') !== host;
 }
@@ -53,11 +54,14 @@ const foreign =
   'If they are meant to, the program has to be started with --allowed-origins.';
 const preflightSeconds = '7200';
 
-/** What the answer to a preflight has besides `sharedFields`. `methods`: as `Allow` lists them. */
+/**
+ * Returns the headers of a CORS preflight response, in addition to `sharedFields`. `methods` has the format
+ * of `Allow`.
+ */
 export function preflightFields(methods: string): string[] {
   return [
     ...['Access-Control-Allow-Methods', methods],
-    // The asterisk stands for all but this one.
+    // The wildcard does not cover `Authorization`.
     ...['Access-Control-Allow-Headers', 'Authorization, *'],
     ...['Access-Control-Max-Age', preflightSeconds],
   ];
@@ -65,7 +69,7 @@ export function preflightFields(methods: string): string[] {
 
 export class BrowserGuard {
   private readonly allowed: ReadonlySet<string>;
-  /** The `Host` that was found good last: most clients of a server send the same. */
+  /** The last accepted `Host`. It is cached because most clients send the same value. */
   private known = '';
   private readonly origins: ReadonlySet<string>;
 
@@ -75,15 +79,15 @@ export class BrowserGuard {
   }
 
   /**
-   * What replies to a page of this origin have besides, names and values in turn: nothing unless it may ask.
-   * Cookies are no use here, and without them `*` stands for all fields, those of later releases too.
+   * Returns the CORS response headers for an origin, as alternating names and values, or none if it is not
+   * allowed. Cookies are not used, so `*` exposes all headers, including those added in later releases.
    */
   sharedFields(origin: string | null): readonly string[] {
     if (origin === null || !this.isAllowed(origin)) return [];
     return ['Access-Control-Allow-Origin', origin, 'Access-Control-Expose-Headers', '*', 'Vary', 'Origin'];
   }
 
-  /** A browser asks before it lets a page of an allowed origin send what a form could not. */
+  /** Whether the request is a CORS preflight from an allowed origin. */
   isPreflight({ method, origin }: Visit): boolean {
     return method === 'OPTIONS' && origin !== null && this.isAllowed(origin);
   }
@@ -92,7 +96,10 @@ export class BrowserGuard {
     return this.origins.size > 0 && (this.origins.has(origin) || this.origins.has('*'));
   }
 
-  /** Why the request is not answered, as a sentence; '' if it is. */
+  /**
+   * Returns the reason for rejecting the request, or '' if it is allowed. `isLocal` indicates a loopback
+   * connection.
+   */
   refusal(visit: Visit, isLocal: boolean): string {
     const { host, origin, fetchSite } = visit;
     if (isLocal && host !== null && host !== this.known) {
@@ -116,7 +123,7 @@ export class BrowserGuard {
 
   private isCrossSite(visit: Visit): boolean {
     const { method, fetchSite, fetchMode } = visit;
-    // Following a link shows an answer to the person alone, and changes nothing.
+    // Allow navigation: following a link changes nothing and shows the response only to the user.
     if (fetchMode === 'navigate' && (method === 'GET' || method === 'HEAD')) return false;
     if (fetchSite === 'cross-site') return true;
     return isOtherPage(visit);

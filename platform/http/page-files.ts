@@ -1,20 +1,20 @@
 /**
- * The files of a page, read when somebody opens it for the first time: the document, its styles, and the
- * modules that it imports, which are the compiled sources themselves and those of a few packages. Nothing
- * else can be asked for.
+ * Loads the static files of a web UI: the HTML document, its stylesheets, and the modules that it imports,
+ * which are the compiled sources and a few packages. They are read on the first request, and no other files
+ * are served.
  */
 import { createHash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
 
 export interface PageParts {
-  /** Where the document is, such as `/`. */
+  /** URL path of the document, such as `/`. */
   path: string;
-  /** Behind it, what the paths of all other files begin with. */
+  /** URL prefix of all other files, relative to `path`. */
   folder: string;
-  /** Among the static files, besides the one that all pages have. */
+  /** File name of the UI's own stylesheet in `page/static`, loaded in addition to the shared one. */
   style: string;
-  /** By its place in the compiled tree. */
+  /** The entry module, relative to the root of the compiled tree. */
   firstModule: string;
 }
 
@@ -27,7 +27,7 @@ export interface PageFile {
 const compiledFolder = path.resolve(import.meta.dirname, '../..');
 const staticFolder = path.resolve(compiledFolder, '../page/static');
 const packagesFolder = path.resolve(compiledFolder, '../node_modules');
-/** Of the packages that pages import, the files for browsers. An image has them among its compiled files. */
+/** The browser build of each package that the UIs import. The container image includes these files. */
 const packageFiles = new Map([
   ['preact', 'preact/dist/preact.mjs'],
   ['preact/hooks', 'preact/hooks/dist/hooks.mjs'],
@@ -38,13 +38,13 @@ const packageFiles = new Map([
 const packageModules = new Map([...packageFiles].map(([name, file]) => [moduleOf(name), file]));
 const styleOfAll = 'base.css';
 const icon = 'icon.svg';
-/** Where the document, which all pages share, names the files of this one. */
+/** Placeholder in the shared HTML document for the tags that load a UI's files. */
 const filesMark = '<!-- files -->';
 const importedName = /(?<=(?:^|[\s;}])(?:import|from)\s*['"])[^'"\n]+(?=['"])/g;
 const sourceMapLine = /\/\/# sourceMappingURL=\S*\s*$/;
 const modulesMax = 200;
 
-/** By the path that they are asked for, which begins with a slash. */
+/** Returns the UI's files by absolute URL path. */
 export function readPageFiles({ path: at, folder, style, firstModule }: PageParts) {
   const files = new Map<string, PageFile>();
   const add = (name: string, type: string, text: string) =>
@@ -56,7 +56,7 @@ export function readPageFiles({ path: at, folder, style, firstModule }: PagePart
   const tags = [
     `<link rel="icon" href="${folder}${icon}" type="image/svg+xml" />`,
     ...[styleOfAll, style].map((name) => `<link rel="stylesheet" href="${folder}${name}" />`),
-    // Named here, so that a browser fetches them all at once.
+    // Preload the modules, so that the browser fetches them concurrently.
     ...[...modules.keys()].map((name) => `<link rel="modulepreload" href="${folder}${name}" />`),
     `<script type="module" src="${folder}${firstModule}"></script>`,
   ];
@@ -64,7 +64,7 @@ export function readPageFiles({ path: at, folder, style, firstModule }: PagePart
   return files;
 }
 
-/** The first module and all that it imports. */
+/** Reads the entry module and its transitive imports, rewriting package imports to relative paths. */
 function readModules(firstModule: string): Map<string, string> {
   const modules = new Map<string, string>();
   const open = [firstModule];
@@ -92,7 +92,7 @@ function readModule(name: string): string {
   return readFileSync(place, 'utf8').replace(sourceMapLine, '');
 }
 
-/** By which name a page gets a package. */
+/** Returns the path under which a package is served. */
 function moduleOf(packageName: string): string {
   return `packages/${packageName.replace('@', '').replaceAll('/', '-')}.js`;
 }

@@ -1,6 +1,6 @@
 /**
- * Serves a page: it loads nothing from elsewhere, and cannot be framed or made to run anything that is not
- * its own.
+ * Serves a web UI with a strict Content Security Policy: it cannot load resources from other origins, run
+ * injected scripts or be framed.
  */
 import type { IRouter, Request, Response } from 'express';
 import { readPageFiles } from './page-files.js';
@@ -19,7 +19,7 @@ const contentSecurityPolicy = [
   "trusted-types 'none'",
 ].join('; ');
 
-/** Header fields of everything that belongs to a page. */
+/** Security headers for all responses that belong to a web UI. */
 export const pageFields = {
   'Content-Security-Policy': contentSecurityPolicy,
   'X-Content-Type-Options': 'nosniff',
@@ -28,7 +28,7 @@ export const pageFields = {
   'Cross-Origin-Resource-Policy': 'same-origin',
 };
 
-/** `paths`: those that may be files of it. */
+/** Registers the route for a UI's static files. `paths` must match all of their URL paths. */
 export function servePage(router: IRouter, paths: RegExp, page: PageParts): void {
   let files: ReadonlyMap<string, PageFile> | null = null;
   router.get(paths, (request, response, next) => {

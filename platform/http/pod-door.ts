@@ -1,11 +1,12 @@
 /**
- * The way in for a person who may use the pod. `kubectl port-forward` ends at the pod's own loopback
- * address, and Kubernetes has checked who may do that: neither a token nor TLS is asked for there. It is
- * told by the address at which the connection ends, never by the one that it comes from, which proxies set
- * as they like. A request that somebody has passed on is not local, nor is one of another site's page: that
- * it may ask at all (`--allowed-origins`) does not make it the person who looks at it.
+ * The loopback authentication bypass. `kubectl port-forward` connects to the pod's loopback address, and
+ * Kubernetes has already authorized the user, so neither a token nor TLS is required there. The check uses
+ * the connection's local address, never its remote address, which a proxy can set arbitrarily.
  *
- * On a machine that people share it must stay closed: there everybody comes by loopback.
+ * Forwarded requests are excluded. So are cross-origin requests, even from `--allowed-origins`: an allowed
+ * website must not act with the privileges of the user who visits it.
+ *
+ * The bypass must stay disabled on a shared host, where every user can connect through loopback.
  */
 import { isOtherPage } from './browser-guard.js';
 
@@ -17,7 +18,7 @@ export interface LocalVisit {
 
 export class LocalDoor {
   constructor(
-    /** It may change at any time. */
+    /** Whether the bypass is enabled. It can be changed at runtime. */
     public isOpen: boolean,
   ) {}
 

@@ -1,4 +1,4 @@
-/** The paths that say how a process is, and what all paths that express serves have in common. */
+/** The health probe and metrics endpoints, and helpers shared by all Express routes. */
 import type { ErrorRequestHandler, Express, Request, Response } from 'express';
 import { KvorumError } from '../../core/errors.js';
 import { isLoopback, preflightFields, visitOf } from './browser-guard.js';
@@ -10,7 +10,7 @@ import { errorReply, problemReply, requestIdField } from './reply.js';
 import type { Reply } from './reply.js';
 import type { RequestFaults } from './request-faults.js';
 
-/** Each answers null if all is well, or else what is missing. */
+/** Health checks. Each returns null on success, or the reason for the failure. */
 export interface Probes {
   live(): string | null;
   ready(): string | null;
@@ -32,7 +32,7 @@ export function addProbeRoutes(app: Express, { probes, metrics }: ProbeOptions):
   });
 }
 
-/** Before all routes: which pages in a browser are answered. */
+/** Installs the host and origin checks and CORS handling. Call it before adding any route. */
 export function answerPages(app: Express, guard: BrowserGuard): void {
   app.use((request, response, next) => {
     const visit = visitOf(request);
@@ -46,7 +46,9 @@ export function answerPages(app: Express, guard: BrowserGuard): void {
   });
 }
 
-/** After all routes. `links`: what there is, for whoever has lost the way. */
+/**
+ * Installs the 404 and error handlers. Call it after all routes. The 404 response lists the paths in `links`.
+ */
 export function answerUnknown(app: Express, faults: RequestFaults, links: readonly string[] = []): void {
   app.use(({ path }, response) => {
     const others = links.length === 0 ? '' : ` There is: ${links.join(' ')}`;
@@ -55,7 +57,7 @@ export function answerUnknown(app: Express, faults: RequestFaults, links: readon
   app.use(failureHandler(faults));
 }
 
-/** GET and HEAD; any other method is told what is allowed. */
+/** Registers an uncached GET and HEAD route. Other methods receive a 405 with an `Allow` header. */
 export function get(
   app: Express,
   path: string | RegExp,
@@ -68,7 +70,7 @@ export function get(
   refuseOtherMethods(app, path);
 }
 
-/** After what answers the others there. */
+/** Responds with 405 to the remaining methods of `path`. Call it after registering the allowed ones. */
 export function refuseOtherMethods(app: Express, path: string | RegExp, methods = 'GET, HEAD'): void {
   app.all(path, (request, response) => {
     const detail = `This path takes ${methods.replace(',', ' and')}, not ${request.method}.`;
@@ -90,7 +92,7 @@ export function send(response: Response, reply: Reply): void {
   response.end(reply.body);
 }
 
-/** Names and values in turn. */
+/** Sets headers given as alternating names and values. */
 function setFields(response: Response, fields: readonly string[]): void {
   for (let at = 0; at + 1 < fields.length; at += 2)
     response.setHeader(fields[at] ?? '', fields[at + 1] ?? '');
@@ -114,7 +116,7 @@ function failureHandler(faults: RequestFaults): ErrorRequestHandler {
   };
 }
 
-/** What express finds wrong with a request carries a status below 500. */
+/** Whether Express rejected the request as invalid, which it signals with a status below 500. */
 function isRefusal(error: unknown): boolean {
   return error instanceof Error && 'status' in error && Number(error.status) < 500;
 }

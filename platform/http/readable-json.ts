@@ -1,13 +1,13 @@
 /**
- * JSON for programs and for whoever reads it at a terminal: a line for each member of a larger object, and
- * for each object in a list of its own. It ends with a newline.
+ * Formats JSON so that it is also readable in a terminal. A large object has one line per member, and a
+ * top-level array of objects has one line per element. The output ends with a newline.
  */
 type Replace = (name: string, value: unknown) => unknown;
 
-/** Objects that fit are written in one line. */
+/** Objects up to this length are written on one line. */
 const lineLengthMax = 100;
 
-/** `replace` as `JSON.stringify` takes it. */
+/** Formats `value`. `replace` is a replacer function, as for `JSON.stringify`. */
 export function readableJson(value: object, replace: Replace = (_name, member) => member): string {
   const members = Object.entries(value).flatMap(([name, member]: [string, unknown]) => {
     const text = textOf(name, member, replace);
@@ -18,7 +18,7 @@ export function readableJson(value: object, replace: Replace = (_name, member) =
   return isShort ? `${line}\n` : `{\n  ${members.join(',\n  ')}\n}\n`;
 }
 
-/** Undefined where there is nothing to write. */
+/** Formats one member. Returns undefined if it is to be omitted. */
 function textOf(name: string, member: unknown, replace: Replace): string | undefined {
   const isList = Array.isArray(member) && member.length > 0 && member.every((one) => one instanceof Object);
   if (!isList) return JSON.stringify(replace(name, member), replace);

@@ -1,4 +1,7 @@
-/** A reply as plain data, for whoever writes it to a socket; and errors as replies (RFC 9457). */
+/**
+ * HTTP responses as plain data, independent of the server that writes them, and error responses in the
+ * problem details format (RFC 9457).
+ */
 import { errorKinds, errorType, KvorumError } from '../../core/errors.js';
 import type { ErrorCode } from '../../core/errors.js';
 
@@ -6,49 +9,49 @@ export const requestIdField = 'X-Request-Id';
 
 export interface Reply {
   status: number;
-  /** Names and values in turn, without those that belong to the connection and without the length. */
+  /** Alternating header names and values, excluding connection headers and `Content-Length`. */
   headers: string[];
-  /** Further fields as they go out, for replies that are many: each ends in CRLF. */
+  /** Additional pre-serialized header lines, each ending in CRLF, for frequent responses. */
   fields?: string;
-  /** A string is ASCII alone: its length is its length in bytes. */
+  /** A string body must be ASCII, so that its length equals its size in bytes. */
   body: Uint8Array | string;
-  /** Of the body that a GET would have, where a HEAD has none to measure. */
+  /** For a HEAD response, the size of the body that a GET would return. */
   bodyBytes?: number;
-  /** Instead of `body`, where it is written bit by bit. */
+  /** Streams the body; replaces `body`. */
   source?: ReplySource;
-  /** Of a problem. */
+  /** The error code, if this is an error response. */
   code?: ErrorCode;
 }
 
-/** Writes a body that is long, or has no end: an export, a watch. */
+/** Produces a large or unbounded response body, such as an export or a watch stream. */
 export interface ReplySource {
   /** True if the body is valid wherever it ends, as for a watch. False if it must be complete. */
   readonly isEndless: boolean;
-  /** The head has been written. `output` is good until it is ended or `stopped` is called. */
+  /** Called after the headers are written. `output` is valid until it is ended or `stopped` is called. */
   begin(output: ReplyOutput): void;
-  /** The client has taken what was written: there is room for more. */
+  /** Called when the output buffer has drained and writing can resume. */
   drained(): void;
   /**
-   * The client is gone, or the process stops: nothing can be written any more. A client that left in silence
-   * is missed at the next write only, so a source that may be quiet for long writes something now and then.
+   * Called when the client disconnects or the process shuts down; no more writes are possible. A client that
+   * vanished without closing is detected only on the next write, so an idle source must write periodically.
    */
   stopped(): void;
 }
 
 export interface ReplyOutput {
-  /** False: the client is slow, and no more should be written until `drained`. */
+  /** Writes a chunk. Returns false on backpressure, in which case the source should wait for `drained`. */
   write(bytes: Uint8Array): boolean;
   end(): void;
-  /** Breaks the connection: nobody may take what was written for the whole. */
+  /** Aborts the connection, so that the client cannot mistake a partial body for a complete one. */
   abort(): void;
 }
 
 const retryAfterSeconds = '1';
-/** What JSON writes as it is. */
+/** Matches strings that need no escaping in JSON. */
 const plainText = /^[ !#-[\]-~]*$/;
 const surrogatesAndControls = /[\u007f-\uffff]/g;
 
-/** JSON in ASCII, other characters escaped. Bodies end in a newline, for whoever reads them at a terminal. */
+/** Serializes a value as JSON with all non-ASCII characters escaped. */
 export function asciiJson(value: unknown): string {
   if (typeof value === 'string' && plainText.test(value)) return `"${value}"`;
   return JSON.stringify(value).replace(
@@ -63,7 +66,7 @@ export interface Problem {
   status: number;
   detail: string;
   code: ErrorCode;
-  /** The same request may succeed later. */
+  /** Whether a retry of the same request may succeed. */
   retryable: boolean;
   applied: 'nothing' | 'unknown';
 }
@@ -76,13 +79,16 @@ export function problem(code: ErrorCode, detail: string): Problem {
 export function problemReply(code: ErrorCode, detail: string, headers: readonly string[] = []): Reply {
   const kind = errorKinds[code];
   const all = ['Content-Type', 'application/problem+json', 'Cache-Control', 'no-store', ...headers];
-  // Without it a 401 is no valid one (RFC 9110 section 15.5.2).
+  // A 401 response must have this header (RFC 9110, section 15.5.2).
   if (kind.status === 401) all.push('WWW-Authenticate', 'Bearer');
   if (kind.fault === 'world' && kind.retryable) all.push('Retry-After', retryAfterSeconds);
   return { status: kind.status, headers: all, body: `${asciiJson(problem(code, detail))}\n`, code };
 }
 
-/** Anything thrown as a reply; what is not ours is a failure of the program, whose message is not shown. */
+/**
+ * Converts a thrown value into a response. Anything but a `KvorumError` becomes an `internal` error without
+ * details.
+ */
 export function errorReply(error: unknown): Reply {
   if (error instanceof KvorumError) return problemReply(error.code, error.detail);
   return problemReply('internal', 'The failure has been logged.');

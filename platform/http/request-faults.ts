@@ -1,6 +1,6 @@
 /**
  * Per-request fault isolation. An unexpected exception while a request is parsed, authenticated or dispatched
- * fails that request only. An exception that leaves shared state in doubt terminates the process.
+ * fails that request only. An exception that may have corrupted shared state terminates the process.
  */
 import { AssertionError } from '../../core/assert.js';
 import { KvorumError } from '../../core/errors.js';
@@ -41,7 +41,7 @@ export class RequestFaults {
     return new KvorumError('internal', 'The failure has been logged.', { cause: error });
   }
 
-  /** Logs the exception and terminates the process at once, so that no caller can catch it. */
+  /** Logs the exception and terminates the process immediately, so that no caller can catch it. */
   fatal(error: unknown): never {
     return failProcess(this.logger, error);
   }

@@ -1,28 +1,27 @@
 /**
- * What a program measures is declared before it is measured: name, type, labels and a sentence for the person
- * on call. Programs make their series from these declarations and `docs/monitoring.md` is generated from
- * them, so neither can know a metric that the other does not.
+ * Metric declarations: name, type, labels and help text. Processes create their series from these
+ * declarations, and `docs/monitoring.md` is generated from them, so the two cannot diverge.
  */
 
 /**
- * Values of each label that are known beforehand: the series are their combinations, and exist at 0 from the
- * start. An empty list: the values come with the cluster (workers, partitions, codes).
+ * The known values of each label. A series for every combination is initialized to 0 at startup. An empty
+ * list means that the values are determined at runtime, as for workers, partitions and status codes.
  */
 export type LabelValues = Readonly<Record<string, readonly string[]>>;
 
 interface Basics {
-  /** In full, as Prometheus sees it. */
+  /** The full name, as exported to Prometheus. */
   name: string;
-  /** What it is, and what to conclude from it. */
+  /** Describes the metric and how to interpret it. */
   help: string;
   labels: LabelValues;
-  /** Only if series for each partition are asked for. */
+  /** Whether the metric is exported only if per-partition metrics are enabled. */
   perPartition: boolean;
 }
 
 export type CounterDeclaration = Basics & { type: 'counter' };
 export type GaugeDeclaration = Basics & { type: 'gauge' };
-/** `buckets`: upper bounds, rising, in the unit that the name ends in. */
+/** `buckets` are the ascending upper bounds, in the unit of the name's suffix. */
 export type HistogramDeclaration = Basics & { type: 'histogram'; buckets: readonly number[] };
 export type Declaration = CounterDeclaration | GaugeDeclaration | HistogramDeclaration;
 
@@ -43,7 +42,7 @@ export function histogram(
   return { type: 'histogram', name, help, buckets, labels, perPartition: false };
 }
 
-/** The same for each partition. */
+/** Returns a per-partition variant of a declaration, with a `partition` label. */
 export function perPartition<D extends Declaration>(declaration: D): D {
   return { ...declaration, labels: { ...declaration.labels, partition: [] }, perPartition: true };
 }

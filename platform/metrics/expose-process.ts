@@ -1,4 +1,6 @@
-/** The process as series: what runs, how late its timers are, how busy its main thread is, what it logged. */
+/**
+ * Registers the process metrics: build information, event loop delay and utilization, and log entry counts.
+ */
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import { Distribution, latencyBuckets } from '../../core/distribution.js';
@@ -8,7 +10,10 @@ import { processMetrics } from './process-metrics.js';
 import type { LogCounts } from '../logger.js';
 import type { Metrics } from './metrics.js';
 
-/** Samples enough for a quantile over minutes; each wakes a process that may be idle. */
+/**
+ * Sampling interval of the event loop delay. It is sufficient for quantiles over minutes, and a shorter one
+ * would wake an idle process more often.
+ */
 const probeMs = 500;
 
 export function exposeProcess(metrics: Metrics, logged: LogCounts): void {
@@ -35,7 +40,7 @@ function probeEventLoop(delays: Distribution): void {
   timer.unref();
 }
 
-/** Of the package that this program came in; beside the compiled tree. */
+/** Returns the Kvorum version from the `package.json` next to the compiled tree. */
 export function packageVersion(): string {
   const file = path.resolve(import.meta.dirname, '../../../package.json');
   const { version } = JSON.parse(readFileSync(file, 'utf8')) as { version: string };

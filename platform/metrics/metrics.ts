@@ -1,7 +1,7 @@
 /**
- * Metrics for Prometheus, made from declarations, over prom-client. A series with known label values is there
- * with 0 from the start: a rate over something that never happened is 0, not missing. What happens often is
- * counted where it happens, in plain numbers and distributions, and read here when somebody asks.
+ * A Prometheus registry based on prom-client, which creates metrics from declarations. Series with known
+ * label values are initialized to 0, so that the rate of an event that never occurred is 0 instead of
+ * missing. Hot paths update plain numbers and distributions, which are read at scrape time.
  */
 import { collectDefaultMetrics, Counter, Gauge, Histogram, Registry } from 'prom-client';
 import { Distribution } from '../../core/distribution.js';
@@ -15,7 +15,7 @@ import type {
 } from './declaration.js';
 
 export type Labels = Record<string, string>;
-/** One value of a metric without labels, or one for each series that there is now. */
+/** A single value for a metric without labels, or one value for each current series. */
 export type Sample<T> = T | Iterable<readonly [labels: Labels, value: T]>;
 
 export interface CounterMetric {
@@ -23,13 +23,15 @@ export interface CounterMetric {
 }
 
 export interface MetricsOptions {
-  /** False to measure nothing where it is done often, and to say nothing. */
+  /** False disables measurements on hot paths and the metrics endpoint. Defaults to true. */
   enabled?: boolean;
-  /** Whether there are series for each partition. */
+  /** Whether to export per-partition series. Defaults to false. */
   perPartition?: boolean;
 }
 
-/** Coarse on purpose: this library's probe of the event loop is not used. */
+/**
+ * Sampling interval of prom-client's event loop monitor. It is long because those metrics are not exported.
+ */
 const unusedProbeMs = 60_000;
 
 export class Metrics {
@@ -44,12 +46,12 @@ export class Metrics {
     this.enabled = options.enabled ?? true;
   }
 
-  /** What was asked for so far, by name. */
+  /** The declarations registered so far, by name. */
   get declarations(): ReadonlyMap<string, Declaration> {
     return this.declared;
   }
 
-  /** CPU, memory, file descriptors, garbage collection of this process. */
+  /** Registers the runtime metrics: CPU, memory, file descriptors and garbage collection. */
   collectRuntime(): void {
     if (!this.enabled) return;
     collectDefaultMetrics({ register: this.registry, eventLoopMonitoringPrecision: unusedProbeMs });
@@ -58,14 +60,14 @@ export class Metrics {
     }
   }
 
-  /** For what happens seldom. */
+  /** Registers a counter that is incremented directly. Use it for infrequent events. */
   counter(declaration: CounterDeclaration): CounterMetric {
     const metric = new Counter(this.naming(declaration));
     for (const series of combinations(declaration.labels)) metric.inc(series, 0);
     return { add: (labels = {}, amount = 1) => metric.inc(labels, amount) };
   }
 
-  /** A total that is kept elsewhere as a plain number. */
+  /** Registers a counter whose value is maintained elsewhere and read at scrape time. */
   total(declaration: CounterDeclaration, read: () => Sample<number>): void {
     if (declaration.perPartition && !this.perPartition) return;
     const known = combinations(declaration.labels);
@@ -97,7 +99,7 @@ export class Metrics {
     new ReadHistogram(declaration, this.naming(declaration), read);
   }
 
-  /** In Prometheus' text format. */
+  /** Returns all metrics in the Prometheus text format. */
   text(): Promise<string> {
     return this.registry.metrics();
   }
@@ -109,7 +111,10 @@ export class Metrics {
   }
 }
 
-/** A histogram whose buckets are counted elsewhere: the library's own way costs more than a small request. */
+/**
+ * A histogram that reads its buckets from a `Distribution`. prom-client's `observe` costs more than a small
+ * request.
+ */
 class ReadHistogram extends Histogram {
   constructor(
     private readonly declaration: HistogramDeclaration,
@@ -119,7 +124,7 @@ class ReadHistogram extends Histogram {
     super({ ...naming, buckets: [...declaration.buckets] });
   }
 
-  /** What the registry asks for its text, in the shape that the library's own histogram gives. */
+  /** Called by the registry to render the metric. Returns the same structure as prom-client's histogram. */
   getForPromString() {
     const { name, help, buckets, labels } = this.declaration;
     const found = [...samples(this.read())];
@@ -160,7 +165,7 @@ function samples<T extends number | Distribution>(sample: Sample<T>): Iterable<r
   return typeof sample === 'number' || sample instanceof Distribution ? [[{}, sample]] : sample;
 }
 
-/** None if a label's values are not known beforehand. */
+/** Returns every combination of label values. The result is empty if any label has no known values. */
 export function combinations(labels: LabelValues): Labels[] {
   let series: Labels[] = [{}];
   for (const [name, values] of Object.entries(labels)) {

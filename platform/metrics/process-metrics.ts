@@ -1,4 +1,4 @@
-/** What every program of the cluster says of itself as a process. */
+/** Declarations of the metrics that every Kvorum process exports. */
 import { latencyBuckets } from '../../core/distribution.js';
 import { counter, gauge, histogram } from './declaration.js';
 
@@ -35,7 +35,7 @@ export const processMetrics = {
   ),
 };
 
-/** Found by prom-client under their customary names; what it has beside these is left out. */
+/** The default prom-client metrics to export, under their standard names. All others are removed. */
 export const runtimeMetricNames: ReadonlySet<string> = new Set([
   'process_cpu_user_seconds_total',
   'process_cpu_system_seconds_total',

@@ -1,72 +1,74 @@
 /**
- * The keys of a backup for those who write them into a store. They are read by a program of its own, started
- * here: it answers each message with one, so it is never more than one part ahead of those who write.
+ * Reads the keys of a backup for import into a running cluster. The reading happens in a child process. It
+ * sends exactly one response per request, so it is never more than one batch ahead of the consumer.
  */
 import { fork } from 'node:child_process';
 import type { ChildProcess } from 'node:child_process';
 import type { TargetSpec } from '../../core/backup/target-spec.js';
 import { giveWay } from '../give-way.js';
 
-/** As `/v1/import` takes it. */
+/** A restored row, in the format that `/v1/import` accepts. */
 export interface ReturnedRow {
   key: string;
   value?: string;
   base64?: string;
   type?: string;
-  /** Seconds that it has left. */
+  /** Remaining TTL in seconds. */
   ttl?: number;
-  /** The key that it ends with. */
+  /** The owner key, whose deletion cascades to this key. */
   with?: string;
-  /** The end of the delay of a job, in RFC 3339 format. */
+  /** The time at which a delayed job becomes available, in RFC 3339 format. */
   notBefore?: string;
 }
 
 export interface KeyReaderTask {
-  /** As a person writes it, or as a program has it. */
+  /** The backup target, in its command-line form or parsed. */
   target: string | TargetSpec;
-  /** The cluster that was backed up; '' where the target has backups of one alone. */
+  /** ID of the source cluster; may be '' if the target has backups of only one cluster. */
   store: string;
   /** The cluster to use if `store` is empty and the target has backups of this cluster. */
   defaultStore?: string;
   /** Selects the recovery point as a full restore does, instead of by the rules of a prefix restore. */
   isFullRestore?: boolean;
   /**
-   * Hashes all needed files before the first key is returned, so that damage cannot cause a partial restore.
+   * Verifies the hashes of all required files before the first key is returned, so that corruption cannot
+   * cause a partial restore.
    */
   checksFirst?: boolean;
-  /** Name of the backup; '' for the newest that is whole. */
+  /** Backup ID; '' selects the latest complete backup. */
   backup: string;
-  /** Not null: the store as it was then, or as shortly before as there is a backup. */
+  /** Target time for point-in-time recovery, or null. The latest recovery point at or before it is used. */
   atMs: number | null;
-  /** What the keys begin with. */
+  /** Only keys with this prefix are read. */
   prefix: string;
-  /** So many partitions of the backup were done before. */
+  /** Number of partitions to skip because they have already been restored. */
   from: number;
-  /** Where it puts files while it reads them, in a folder of their own. */
+  /** Directory in which the reader creates its temporary directory. */
   workFolder: string;
 }
 
 export type ToKeyReader = { type: 'begin'; task: KeyReaderTask } | { type: 'next' };
 
 export interface FoundSource {
-  /** Of the backup. */
+  /** The backup ID. */
   id: string;
   clusterId: string;
-  /** The instant that it shows; null if it shows none. */
+  /** The recovery point; null if the backup has no consistent cut. */
   instantMs: number | null;
   /** The directory of the backup within the target. */
   folder: string;
   /** Whether the log archive is replayed on top of the backup. */
   hasLog: boolean;
-  /** That have to be read. */
+  /** Number of partitions to read. */
   partitions: number;
 }
 
+/** One batch of restored rows. */
 export interface KeyPart {
   rows: ReturnedRow[];
-  /** So many partitions are over with these. */
+  /** Number of partitions that are complete after this batch. */
   done: number;
-  /** Keys whose time is over by now, since the part before. */
+  /** Number of keys skipped since the previous batch because they have expired. */
   ended: number;
 }
 
@@ -74,16 +76,16 @@ export type FromKeyReader =
   | { type: 'found'; found: FoundSource }
   | { type: 'part'; part: KeyPart }
   | { type: 'over' }
-  /** `mayPass`: it can be tried again as it is. */
+  /** `mayPass` indicates a transient failure that can be retried. */
   | { type: 'failed'; reason: string; mayPass: boolean };
 
-/** Why the backup cannot be read, as a sentence. */
+/** The backup cannot be read. The message is meant for the user. */
 export class KeyReaderFailure extends Error {
   override readonly name = 'KeyReaderFailure';
 
   constructor(
     message: string,
-    /** It can be tried again as it is. */
+    /** Whether the failure is transient, so that a retry may succeed. */
     readonly mayPass: boolean,
   ) {
     super(message);
@@ -96,25 +98,37 @@ export class KeyReader {
   private readonly child: ChildProcess;
   private coming: Promise<Answer> | null = null;
 
-  /** `program`: `node/restore/key-reader.js`, which the package of the command line alone lacks. */
+  /**
+   * Starts the reader process.
+   *
+   * @param program - Path of `node/restore/key-reader.js`, which the standalone CLI package does not include.
+   */
   constructor(program: string) {
     this.child = fork(program, [], { stdio: ['ignore', 'inherit', 'inherit', 'ipc'] });
     giveWay(this.child.pid);
   }
 
-  /** @throws KeyReaderFailure, as all of these do */
+  /**
+   * Selects and opens the backup.
+   *
+   * @throws KeyReaderFailure if it cannot be read.
+   */
   async begin(task: KeyReaderTask): Promise<FoundSource> {
     const answer = await this.ask({ type: 'begin', task });
     if (answer.type === 'found') return answer.found;
     throw new KeyReaderFailure('The program that reads the backup answered something else.', false);
   }
 
-  /** Null if that was all. */
+  /**
+   * Returns the next batch, or null after the last one.
+   *
+   * @throws KeyReaderFailure if the backup cannot be read.
+   */
   async next(): Promise<KeyPart | null> {
     const answer = await (this.coming ?? this.ask({ type: 'next' }));
     this.coming = null;
     if (answer.type !== 'part') return null;
-    // Read while this one is written.
+    // Prefetch the next batch while the caller writes this one.
     this.coming = this.ask({ type: 'next' });
     this.coming.catch(() => undefined);
     return answer.part;
@@ -141,7 +155,7 @@ export class KeyReader {
     });
   }
 
-  /** It removes its files, and ends. */
+  /** Disconnects from the reader process, which then deletes its temporary files and exits. */
   end(): void {
     if (this.child.connected) this.child.disconnect();
   }

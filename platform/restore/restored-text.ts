@@ -1,26 +1,28 @@
-/** What became of the keys of a backup, in sentences for people. */
+/** Formats the result of a key restore as human-readable messages. */
 
+/** The number of keys with each outcome. */
 export interface RestoredKeys {
   created: number;
   replaced: number;
   equal: number;
-  /** They have another value, which stays. */
+  /** Keys that were skipped because they exist with a different value. */
   kept: number;
-  /** Their time is over by now. */
+  /** Keys that were skipped because they have expired. */
   ended: number;
-  /** The key that they end with is not there. */
+  /** Keys that were skipped because their owner key does not exist. */
   ownerless: number;
 }
 
+/** Sample key names to include in the messages. */
 export interface SomeKeys {
-  /** Created or replaced. */
+  /** Keys that were created or overwritten. */
   changed: readonly string[];
   kept: readonly string[];
 }
 
 const namedMax = 3;
 
-/** `isDryRun`: what would become of them. None if there are no keys. */
+/** Returns one message per outcome with a non-zero count. A dry run describes what would happen. */
 export function restoredTexts(keys: RestoredKeys, some: SomeKeys, isDryRun: boolean): string[] {
   const { created, replaced, equal, kept, ended, ownerless } = keys;
   const changed = suchAs(some.changed);

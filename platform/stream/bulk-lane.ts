@@ -1,25 +1,31 @@
 /**
- * What is large and can wait: it goes out only while little else does, so that short messages never queue
- * behind more than a moment's worth of it.
+ * A low-priority send queue for large frames. They are sent only while the connection's queue is short, which
+ * bounds the delay that they cause for small, urgent messages.
  */
 
-/** Beside this much that waits to be sent nothing is added. At 1 Gbit/s it is gone after 4 ms. */
+/** No bulk frame is sent while this many bytes are queued. At 1 Gbit/s, they take about 4 ms to transmit. */
 const shareBytes = 512 * 1024;
 
 export class BulkLane {
   private readonly waiting: (Uint8Array | (() => void))[] = [];
-  /** Of the frames that wait here. */
+  /** Total size of the frames that are waiting in this queue. */
   bytes = 0;
-  /** Of the newest that is on its way out: hardly anything of those before it was left when it was added. */
+  /**
+   * Size of the latest bulk frame passed to the connection. Little of the earlier ones was still queued by
+   * then.
+   */
   newestBytes = 0;
 
-  /** `send` adds a frame to what goes out; `queuedBytes`: what waits there. */
+  /**
+   * @param send - Adds a frame to the connection's send queue.
+   * @param queuedBytes - Returns the size of the connection's send queue.
+   */
   constructor(
     private readonly send: (frame: Uint8Array) => void,
     private readonly queuedBytes: () => number,
   ) {}
 
-  /** `isFirst`: before all that waits here. */
+  /** Enqueues a frame, at the front of this queue if `isFirst` is true. */
   push(frame: Uint8Array, isFirst: boolean): void {
     if (isFirst) this.waiting.unshift(frame);
     else this.waiting.push(frame);
@@ -27,7 +33,9 @@ export class BulkLane {
     this.pump();
   }
 
-  /** Calls when it is its turn to send something large; never if the stream ends before. */
+  /**
+   * Calls `run` when the caller may send a large frame. It is never called if the connection closes first.
+   */
   whenRoom(run: () => void): void {
     this.waiting.push(run);
     this.pump();
@@ -37,7 +45,7 @@ export class BulkLane {
     return this.waiting.length === 0;
   }
 
-  /** To be called whenever something has gone out. */
+  /** Sends waiting frames while there is capacity. Call it whenever the connection has written data. */
   pump(): void {
     if (this.queuedBytes() === 0) this.newestBytes = 0;
     while (this.waiting.length > 0 && this.queuedBytes() < shareBytes) {

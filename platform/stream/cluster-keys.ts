@@ -1,17 +1,17 @@
 /**
- * The secret that the processes of one cluster share, so that nobody else can open a stream to them: one or
- * two lines, each of 64 hexadecimal digits. The first is spoken, both are understood: a new key goes on top,
- * and the old one leaves once every process has read the lines again.
+ * The cluster key: the shared secret that authenticates peer connections. Its text form has one or two lines
+ * of 64 hexadecimal digits. The first key is preferred for outgoing connections, and both are accepted. To
+ * rotate, add the new key as the first line, and remove the old one once every process has reloaded the keys.
  */
 import { createHash, randomBytes } from 'node:crypto';
 
 export interface ClusterKey {
-  /** Tells which key it is, and nothing about it. */
+  /** A hash that identifies the key without revealing it. */
   identity: string;
   secret: Buffer;
 }
 
-/** A person can put it right: the message says how. */
+/** The cluster key is missing or invalid. The message describes what to fix. */
 export class ClusterKeyError extends Error {
   override readonly name = 'ClusterKeyError';
 }
@@ -24,7 +24,7 @@ export class ClusterKeys {
   private text: string | null = null;
   private keys: readonly ClusterKey[] = [];
 
-  /** The one to speak first; none before the first `replace`. */
+  /** The keys, with the preferred one first. Empty until the first call to `replace`. */
   get all(): readonly ClusterKey[] {
     return this.keys;
   }
@@ -46,9 +46,10 @@ export class ClusterKeys {
   }
 
   /**
-   * Answers whether that is another text than before; the keys stay as they are if it cannot be used.
-   * `source`: what it was read from, for the message.
-   * @throws ClusterKeyError
+   * Replaces the keys with those in `text`. Returns whether the text has changed.
+   *
+   * @param source - Where the text was read from, for the error message.
+   * @throws ClusterKeyError if the text is invalid, in which case the keys are unchanged.
    */
   replace(text: string, source: string): boolean {
     if (text === this.text) return false;
@@ -63,7 +64,7 @@ export class ClusterKeys {
   }
 }
 
-/** A line for a new one. */
+/** Generates a random key and returns it as a line of text. */
 export function newKeyLine(): string {
   return `${randomBytes(keyBytes).toString('hex')}\n`;
 }

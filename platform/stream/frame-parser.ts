@@ -1,13 +1,11 @@
 /**
- * Cuts the bytes of a TCP stream into frames.
+ * Splits the byte stream of a peer connection into frames.
  *
- *   preamble: 'KVRM' | format version u16 | purpose u16        once, in each direction
- *   frame:    length u32 | payload                             a frame of length 0 says only that the sender
- *   is alive
+ *   preamble: 'KVRM' | format version u16 | purpose u16     once in each direction
+ *   frame:    length u32 | payload                          a frame of length 0 is a keepalive
  *
- * Each payload is a copy that nobody writes to, and so is what is kept of a chunk that ends within a frame:
- * chunks come in a buffer that is used again. Nothing is allocated for a length that is claimed, only for
- * bytes that came.
+ * Input chunks are in a reused buffer, so each payload is copied, as is any incomplete frame at the end of a
+ * chunk. Memory is allocated only for bytes that have arrived, never for a declared length.
  */
 import { getUint32 } from '../../core/protocol/big-endian.js';
 import { allocate, allocateCopy } from '../../core/protocol/byte-arena.js';
@@ -26,22 +24,23 @@ export function preamble(purpose: Purpose): Uint8Array {
 }
 
 export class FrameParser {
-  /** Of the other side; null until its preamble is complete. */
+  /** The purpose that the peer declared; null until its preamble is complete. */
   purpose: Purpose | null = null;
   private readonly chunks: Uint8Array[] = [];
   private buffered = 0;
   /** Consumed bytes of the first chunk. */
   private consumed = 0;
-  /** Of the frame whose length was read; -1 between frames. */
+  /** Payload length of the frame being read; -1 between frames. */
   private payloadBytes = -1;
   private readonly head = new Uint8Array(preambleBytes);
 
-  /** `frameBytesMax` may be raised later: before a handshake, hardly anything is accepted. */
+  /** @param frameBytesMax - The maximum frame size. It starts small and is raised after the handshake. */
   constructor(public frameBytesMax: number) {}
 
   /**
-   * Gives each frame that is complete to `onFrame`, until it returns false. Throws WireError; the stream is
-   * over then.
+   * Parses a chunk and passes each complete frame to `onFrame`, until that returns false.
+   *
+   * @throws WireError if the data is malformed, after which the connection must be closed.
    */
   push(chunk: Uint8Array, onFrame: (payload: Uint8Array) => boolean): void {
     const from = this.isBetweenFrames ? this.takeFromChunk(chunk, onFrame) : 0;
@@ -56,7 +55,7 @@ export class FrameParser {
     return this.purpose !== null && this.buffered === 0 && this.payloadBytes < 0;
   }
 
-  /** The frames that lie in one chunk, as nearly all do; answers where what is left of it begins. */
+  /** Fast path for the frames that are entirely within `chunk`. Returns the offset of the remaining bytes. */
   private takeFromChunk(chunk: Uint8Array, onFrame: (payload: Uint8Array) => boolean): number {
     let at = 0;
     while (chunk.length - at >= lengthBytes) {
@@ -88,7 +87,7 @@ export class FrameParser {
     }
   }
 
-  /** The rest of the newest chunk, of which its owner will make use again. */
+  /** Copies the unconsumed part of the latest chunk, because the caller reuses its buffer. */
   private keepRest(): void {
     const last = this.chunks.length - 1;
     const rest = this.chunks[last];
@@ -122,7 +121,7 @@ export class FrameParser {
     return length;
   }
 
-  /** Moves `count` bytes, which are there, to `target`. */
+  /** Moves `count` bytes, which must already be buffered, into `target`. */
   private consumeInto(target: Uint8Array, count: number): void {
     let done = 0;
     let finished = 0;

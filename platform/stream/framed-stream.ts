@@ -1,10 +1,11 @@
 /**
- * One TCP connection that carries frames in both directions. It coalesces what is sent in a turn of the event
- * loop into one write, bounds what waits to be sent, notices silence, and turns whatever is wrong with the
- * other side into the end of this one stream.
+ * A peer connection: one TCP connection that carries frames in both directions. It coalesces the messages of
+ * an event loop iteration into one write, limits the send queue and detects an unresponsive peer. Any failure
+ * of the peer closes only this connection.
  *
- *   open ──end, error, silence, full queue, malformed frame, close()──▶ closed (`onClose` once, with the
- * reason)
+ *   open ──EOF, error, idle timeout, full queue, malformed frame, close()──▶ closed
+ *
+ * `StreamHandler.closed` is then called once with the reason.
  */
 import { messageBytesMax } from '../../core/protocol/peer-message.js';
 import { WireError } from '../../core/protocol/wire.js';
@@ -19,7 +20,9 @@ import type { Codec } from '../../core/protocol/wire.js';
 import type { EndOfTick } from '../time/end-of-tick.js';
 import type { Purpose } from './frame-parser.js';
 
-/** Why a stream is over. `failed`: an error of the connection. `ended`: the other side closed it. */
+/**
+ * Reasons for closing a connection. `ended`: closed by the peer. `failed`: socket error. `silent`: timeout.
+ */
 export const closeReasons = [
   'ended',
   'failed',
@@ -32,22 +35,28 @@ export const closeReasons = [
 ] as const;
 export type CloseReason = (typeof closeReasons)[number];
 
-/** Before the handshake. */
+/** Maximum frame size before the handshake. */
 const helloBytesMax = 4_096;
-/** A list of messages is closed soon after 256 KiB, and the message that does it may be the largest. */
+/**
+ * Maximum frame size. A frame is closed once it reaches 256 KiB, and its last message may have the maximum
+ * size.
+ */
 const frameBytesMax = messageBytesMax + 1024 * 1024;
 const lingerMs = 1_000;
 const alive = new Uint8Array(0);
 
 export interface StreamSettings {
-  /** What may wait to be sent; a stream over it is dropped, and the other side catches up anew. */
+  /**
+   * Maximum size of the send queue. Beyond it the connection is closed, and the peer catches up after
+   * reconnecting.
+   */
   queueBytesMax: number;
   silentMs: number;
-  /** Monotonic, in milliseconds. */
+  /** Returns the monotonic time in milliseconds. */
   now: () => number;
   endOfTick: EndOfTick;
   checks: StreamChecks;
-  /** Bytes of all these streams, counted into. */
+  /** Byte counters, shared by all connections with these settings. */
   traffic: Traffic;
 }
 
@@ -56,7 +65,7 @@ export interface Traffic {
   received: number;
 }
 
-/** Of all streams of one process: they share their timer and what they do at the end of a turn. */
+/** Creates the settings for all of a process's connections, which share one timer and one `EndOfTick`. */
 export function streamSettings(
   limits: Pick<Limits, 'peerQueueBytesMax' | 'peerSilentMs'>,
   clock: { now(): number },
@@ -70,23 +79,23 @@ export function streamSettings(
 
 export interface StreamEnd {
   reason: CloseReason;
-  /** For a log. */
+  /** Additional information for the log. */
   detail: string;
 }
 
 export interface StreamHandler {
-  /** Throws WireError if it cannot be understood. */
+  /** Handles a received frame. Throws WireError if it is malformed, which closes the connection. */
   frame(payload: Uint8Array): void;
-  /** Once, never in the middle of a call that sends. */
+  /** Called once when the connection closes, and never from within a send call. */
   closed(end: StreamEnd): void;
 }
 
 export class FramedStream {
-  /** May be exchanged while the stream is open: first the handshake, then whoever uses the stream. */
+  /** The current handler. The handshake's handler is replaced by that of the connection's owner. */
   handler: StreamHandler;
-  /** A frame to send when there is nothing else to say. */
+  /** The keepalive frame, sent when the connection is otherwise idle. */
   aliveFrame: Uint8Array = alive;
-  /** What it lets the other side be silent for. */
+  /** Idle timeout: the connection is closed if nothing is received for this long. */
   silentMsMax: number;
   private readonly parser = new FrameParser(helloBytesMax);
   private readonly outgoing = new OutgoingFrames();
@@ -125,25 +134,25 @@ export class FramedStream {
     return this.closedReason === null;
   }
 
-  /** What the other side wants; null until it has said so. */
+  /** The purpose that the peer declared; null until its preamble has arrived. */
   get purpose(): Purpose | null {
     return this.parser.purpose;
   }
 
-  /** Waiting to be sent. */
+  /** Number of bytes in the send queue. */
   get queuedBytes(): number {
     return this.outgoing.bytes + this.socket.writableLength;
   }
 
   /**
-   * Of what waits to be sent, at least so much that could not wait for long. Who measures by this does not
-   * stand behind what may wait.
+   * A lower bound on the queued bytes that are not bulk data. Flow control that uses it is not throttled by
+   * bulk transfers.
    */
   get urgentBytes(): number {
     return Math.max(0, this.queuedBytes - this.bulk.newestBytes);
   }
 
-  /** Waiting until there is little else to send. */
+  /** Number of bytes in the low-priority send queue. */
   get bulkBytes(): number {
     return this.bulk.bytes;
   }
@@ -153,12 +162,12 @@ export class FramedStream {
     return this.settings.now() - this.heardAt;
   }
 
-  /** After the handshake: frames of full size are accepted from here on. */
+  /** Raises the frame size limit to its maximum. Call it after the handshake. */
   trust(): void {
     this.parser.frameBytesMax = frameBytesMax;
   }
 
-  /** A frame of its own; dropped if the stream is closed. */
+  /** Sends `payload` as a separate frame. It is dropped if the connection is closed. */
   sendFrame(payload: Uint8Array): void {
     if (!this.hasRoom()) return;
     this.outgoing.frame(payload);
@@ -166,21 +175,25 @@ export class FramedStream {
   }
 
   /**
-   * A frame that may wait: whatever else is sent meanwhile goes first. `isFirst`: all others that may wait do
-   * so for longer. Dropped if the stream is closed.
+   * Sends a low-priority frame, which regular frames may overtake. It is dropped if the connection is closed.
+   *
+   * @param isFirst - Whether to send it before the other waiting low-priority frames.
    */
   sendBulk(payload: Uint8Array, isFirst = false): void {
     if (this.isOpen) this.bulk.push(payload, isFirst);
   }
 
-  /** Calls when there is room to send something large: not at all if the stream ends before. */
+  /**
+   * Calls `run` when there is capacity for a large frame. It is never called if the connection closes first.
+   */
   whenRoom(run: () => void): void {
     if (this.isOpen) this.bulk.whenRoom(run);
   }
 
   /**
-   * Adds a message to this turn's frame; dropped if the stream is closed. Throws WireError if it cannot be
-   * encoded.
+   * Adds a message to the frame of this event loop iteration. It is dropped if the connection is closed.
+   *
+   * @throws WireError if the message cannot be encoded.
    */
   sendMessage<T>(codec: Codec<T>, message: T): void {
     if (!this.hasRoom()) return;
@@ -188,13 +201,15 @@ export class FramedStream {
     this.scheduleFlush();
   }
 
-  /** Sends what is waiting, then closes. */
+  /** Flushes the send queue and closes the connection. */
   close(reason: CloseReason, detail = ''): void {
     if (this.isOpen) this.flush();
     this.finish(reason, detail);
   }
 
-  /** Checked before a message is added, so that the largest message fits into any queue. */
+  /**
+   * Enforces the queue limit. It is checked before a message is added, so an empty queue accepts any message.
+   */
   private hasRoom(): boolean {
     if (this.closedReason !== null) return false;
     const queued = this.queuedBytes;
@@ -216,10 +231,10 @@ export class FramedStream {
     this.outgoing.take((bytes) => {
       this.settings.traffic.sent += bytes.length;
       this.socket.write(bytes);
-      // With nothing queued the kernel has taken all of it.
+      // If nothing is buffered, the kernel has copied the bytes and the buffer can be reused.
       return this.socket.writableLength === 0;
     });
-    // Where the kernel took all, no event tells of it.
+    // No `drain` event follows a write that the kernel accepted completely.
     if (!this.bulk.isEmpty && !this.socket.writableNeedDrain) setImmediate(() => this.bulk.pump());
   };
 
@@ -240,7 +255,11 @@ export class FramedStream {
     return this.closedReason === null;
   };
 
-  /** `late`: this process slept, and what the other side sent meanwhile is still unread. */
+  /**
+   * Enforces the idle timeout and sends a keepalive if needed.
+   *
+   * @param late - Whether this process was paused, so that received data may still be unread.
+   */
   check(now: number, sinceCheckMs: number, late: boolean): void {
     if (!late && now - this.heardAt > this.silentMsMax) {
       this.finish('silent', `nothing came for ${Math.round(now - this.heardAt)} ms`);
@@ -255,14 +274,14 @@ export class FramedStream {
     this.settings.checks.delete(this);
     this.bulk.clear();
     if (reason === 'refused' || reason === 'stopped') {
-      // The last words should arrive; but nobody waits for them for long.
+      // Try to deliver the final frames, but wait at most `lingerMs`.
       this.socket.setTimeout(lingerMs, () => this.socket.destroy());
       this.socket.resume();
       this.socket.destroySoon();
     } else {
       this.socket.destroy();
     }
-    // Found while somebody is sending, who must not be called back in the middle of it.
+    // A full queue is detected within a send call, so defer the callback to avoid reentrancy.
     if (reason === 'queueFull') this.settings.endOfTick.defer(() => this.handler.closed({ reason, detail }));
     else this.handler.closed({ reason, detail });
   }

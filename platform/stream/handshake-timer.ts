@@ -1,6 +1,6 @@
 /**
- * Ends a handshake that gets no further. Whatever has come while this process was too busy to look counts as
- * in time: sockets are looked at once more before the end.
+ * Timeout for the steps of a handshake. It fires only after one more poll of the sockets, so that data that
+ * arrived while this process was busy still counts as on time.
  */
 export class HandshakeTimer {
   private timer: NodeJS.Timeout | undefined;
@@ -8,7 +8,7 @@ export class HandshakeTimer {
 
   constructor(private readonly expired: (detail: string) => void) {}
 
-  /** The next step has so long; the step before is done. */
+  /** Starts the timeout for the next step, and cancels that of the previous one. */
   allow(withinMs: number, detail: string): void {
     this.end();
     this.timer = setTimeout(() => {

@@ -1,37 +1,38 @@
 /**
- * The first frame in each direction of a stream says who is speaking. A stream whose two ends do not belong
- * together is closed with one of these reasons, before anything else is read from it.
+ * The handshake of peer connections. The first frame in each direction is a `Hello` that identifies the
+ * sender. If the two ends are incompatible, the connection is rejected before any other frame is processed.
  */
 import { helloCodec, protocolVersion } from '../../core/protocol/peer-message.js';
 import { homeOfRun, isSameHome } from '../../core/protocol/run-id.js';
 import { decode, encode, Reader, u16 } from '../../core/protocol/wire.js';
 import type { Hello } from '../../core/protocol/peer-message.js';
 
-/** Who this process is, as it says to everyone. */
+/** The identity that this process sends in its `Hello`. */
 export type Self = Omit<Hello, 'protocolVersion' | 'seen'>;
 
+/** Reasons for rejecting a peer connection. */
 export const refusals = [
-  /** It speaks without the cluster's key. */
+  /** The peer did not use the cluster key. */
   'noKey',
-  /** It speaks another version of the protocol. */
+  /** The peer uses a different protocol version. */
   'otherVersion',
   'otherCluster',
-  /** It belongs to a copy of this cluster, with a ring store of its own. */
+  /** The peer belongs to a clone of this cluster, which has a different deployment ID. */
   'otherHome',
-  /** Another process runs under this one's id. */
+  /** The peer has the same ID as this process. */
   'sameId',
-  /** Not the one that was expected at this address. */
+  /** The peer is not the worker that was expected at this address. */
   'unexpectedId',
   'unexpectedRole',
-  /** The pair's other end is the one to open the stream. */
+  /** The connection was opened by the wrong side of the pair. */
   'wrongDirection',
-  /** A newer run of the same worker is connected. */
+  /** A later boot of the same worker is already connected. */
   'olderRun',
   'tooMany',
 ] as const;
 export type Refusal = (typeof refusals)[number];
 
-/** For a stream whose Hello cannot be read because its protocol is another one. */
+/** The peer's `Hello` cannot be parsed because it uses a different protocol version. */
 export class OtherVersionError extends Error {
   override readonly name = 'OtherVersionError';
 }
@@ -40,13 +41,17 @@ export function encodeHello(self: Self, seen: Hello['seen']): Uint8Array {
   return encode(helloCodec, { protocolVersion, ...self, seen });
 }
 
-/** For one that does not belong here: it learns nothing of this process. */
+/** Encodes a `Hello` for a non-member. It discloses only the protocol version and the role. */
 export function encodeBlankHello({ role }: Self): Uint8Array {
   const nobody = { clusterId: '', id: '', storeId: '', bootCount: 0, runId: '', pid: 0 };
   return encode(helloCodec, { protocolVersion, role, ...nobody, seen: null });
 }
 
-/** Throws WireError, or OtherVersionError if the version alone could be read. */
+/**
+ * Parses a `Hello`.
+ *
+ * @throws OtherVersionError if it has a different protocol version, or WireError if it is malformed.
+ */
 export function parseHello(payload: Uint8Array): Hello {
   const version = u16.read(new Reader(payload));
   if (version !== protocolVersion) {
@@ -55,7 +60,7 @@ export function parseHello(payload: Uint8Array): Hello {
   return decode(helloCodec, payload);
 }
 
-/** What is wrong with the other side whatever it wants; null if nothing is. */
+/** Runs the checks that apply to every peer. Returns the reason for rejecting it, or null. */
 export function judgeHello(self: Self, hello: Hello): Refusal | null {
   if (hello.clusterId !== self.clusterId) return 'otherCluster';
   if (!isSameHome(homeOfRun(self.runId), homeOfRun(hello.runId))) return 'otherHome';
@@ -63,7 +68,10 @@ export function judgeHello(self: Self, hello: Hello): Refusal | null {
   return null;
 }
 
-/** What is wrong with the one that answers a stream which was opened to `expectedId`; null if nothing is. */
+/**
+ * Checks the response on an outgoing connection to the worker `expectedId`. Returns a rejection reason, or
+ * null.
+ */
 export function judgeAnswer(self: Self, hello: Hello, expectedId: string): Refusal | null {
   const refusal = judgeHello(self, hello);
   if (refusal !== null) return refusal;

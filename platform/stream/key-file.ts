@@ -1,4 +1,4 @@
-/** A cluster key that is kept in a file, which is read again and again: changing it restarts nothing. */
+/** Loads the cluster key from a file and reloads it periodically, so that key rotation needs no restart. */
 import { readFileSync } from 'node:fs';
 import type { Logger } from '../logger.js';
 import { ClusterKeyError, ClusterKeys } from './cluster-keys.js';
@@ -6,13 +6,16 @@ import { ClusterKeyError, ClusterKeys } from './cluster-keys.js';
 const rereadMs = 10_000;
 
 export class KeyFile extends ClusterKeys {
-  /** @throws ClusterKeyError */
+  /** @throws ClusterKeyError if the file is unreadable or malformed. */
   constructor(private readonly file: string) {
     super();
     this.read();
   }
 
-  /** Takes over what is changed in the file; what cannot be used is told, and the keys stay as they are. */
+  /**
+   * Starts polling the file. An invalid file is reported once to `refused`, and the previous keys stay in
+   * use.
+   */
   follow(changed: (identities: string[]) => void, refused: (reason: string) => void): void {
     let told = '';
     setInterval(() => {

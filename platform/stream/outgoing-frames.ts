@@ -1,20 +1,24 @@
 /**
- * Bytes on their way out. Messages of one turn of the event loop are gathered into few frames (a frame is a
- * list of messages), encoded right away so that their exact size is known and nothing else is kept.
+ * The send buffer of a peer connection. The messages of an event loop iteration are batched into a few
+ * frames, each a list of messages. They are encoded immediately, so that their exact size is known and the
+ * objects need not be retained.
  */
 import { WireError, Writer } from '../../core/protocol/wire.js';
 import type { Codec } from '../../core/protocol/wire.js';
 
-/** A frame that has reached this size is closed, so that the receiver can begin before all has arrived. */
+/**
+ * A frame is closed at this size, so that the receiver can start processing before the whole batch has
+ * arrived.
+ */
 const frameBytesEnough = 256 * 1024;
 const messagesPerFrameMax = 65_536;
 const frameHeadBytes = 8;
-/** A buffer that a burst has made larger than this is not kept. */
+/** A buffer that has grown beyond this size during a burst is not reused. */
 const keptBytesMax = 1024 * 1024;
 
 export class OutgoingFrames {
   private writer = new Writer();
-  /** Where the open list of messages begins; -1 if there is none. */
+  /** Offset of the frame that is being filled; -1 if there is none. */
   private openAt = -1;
   private messageCount = 0;
 
@@ -22,13 +26,13 @@ export class OutgoingFrames {
     return this.writer.at;
   }
 
-  /** Bytes that are sent as they are. */
+  /** Appends bytes without framing. */
   raw(bytes: Uint8Array): void {
     this.closeFrame();
     this.writer.raw(bytes);
   }
 
-  /** A frame of its own. */
+  /** Appends `payload` as a separate frame. */
   frame(payload: Uint8Array): void {
     this.closeFrame();
     this.writer.reserve(4).setUint32(this.writer.at, payload.length);
@@ -36,7 +40,11 @@ export class OutgoingFrames {
     this.writer.raw(payload);
   }
 
-  /** Throws WireError, with nothing added, if the message does not fit its codec or is over `bytesMax`. */
+  /**
+   * Appends a message to the current frame.
+   *
+   * @throws WireError if it cannot be encoded or exceeds `bytesMax`, in which case nothing is appended.
+   */
   message<T>(codec: Codec<T>, message: T, bytesMax: number): void {
     if (this.openAt < 0) {
       this.openAt = this.writer.at;
@@ -60,8 +68,8 @@ export class OutgoingFrames {
   }
 
   /**
-   * Everything so far, for one write. `write` answers whether it is done with the bytes: then their memory is
-   * used for the next ones, else it is left alone.
+   * Passes all buffered bytes to `write` and empties the buffer. `write` returns true if it no longer
+   * references the bytes, in which case their memory is reused.
    */
   take(write: (bytes: Uint8Array) => boolean): void {
     this.closeFrame();

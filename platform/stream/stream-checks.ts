@@ -1,6 +1,6 @@
 /**
- * One timer for all streams of a process, whatever their number: each is asked in turn whether the other side
- * has been silent for too long, and whether it should say itself that it is alive.
+ * A single timer for all peer connections of a process. On each tick, every connection checks its idle
+ * timeout and sends a keepalive if needed.
  */
 import { defaultLimits } from '../../core/limits.js';
 import { startAlignedTimer } from '../time/aligned-timer.js';
@@ -9,9 +9,15 @@ export interface CheckedStream {
   check(now: number, sinceCheckMs: number, late: boolean): void;
 }
 
-/** Signs of life go out with every second check, so one of them may be late before the silence counts. */
+/**
+ * Checks per idle timeout. A keepalive is sent on every second check, so it can be late without causing a
+ * timeout.
+ */
 const checksPerSilence = 3;
-/** However patient this process is, others may not be: they were started before the setting was raised. */
+/**
+ * Caps the timeout from which the check interval is derived: peers may still run with the default after it is
+ * raised here.
+ */
 const silentMsMost = defaultLimits.peerSilentMs;
 
 export class StreamChecks {

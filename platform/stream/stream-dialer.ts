@@ -1,9 +1,9 @@
 /**
- * Keeps one stream to one address: connects, greets, and after every end tries again, soon enough that a
- * process which comes back is connected within a quarter of a second.
+ * Maintains an outgoing peer connection to one address: connects, performs the handshake, and reconnects
+ * after every close. The backoff is short enough that a restarted peer is reconnected within about 250 ms.
  *
- *   waiting ──▶ connecting ──▶ greeting ──▶ open
- *      ▲____________|_____________|__________|        stop() ends it from anywhere
+ *   waiting ──▶ connecting ──▶ handshake ──▶ open
+ *      ▲____________|______________|__________|        stop() applies in any state
  */
 import { jittered } from '../random.js';
 import { dial } from './carrier.js';
@@ -27,16 +27,19 @@ export interface DialerOptions {
   keys: ClusterKeys;
   settings: StreamSettings;
   connectTimeoutMs: number;
-  /** From the connection to the end of the other side's Hello; silence since dialling ends it as well. */
+  /**
+   * Timeout from the TCP connect until the peer's `Hello` is received. The idle timeout also applies
+   * meanwhile.
+   */
   helloTimeoutMs: number;
   logger: Logger;
   metrics: StreamMetrics;
 }
 
 export interface DialerHandler {
-  /** The newest run of the other side that is remembered here. */
+  /** Returns the latest boot of the peer that this process has recorded. */
   seen(): Hello['seen'];
-  /** A stream is there; whoever takes it sets its handler. */
+  /** Called after a successful handshake. The callee must set the connection's handler. */
   opened(stream: FramedStream, hello: Hello): void;
 }
 
@@ -44,7 +47,10 @@ const retryMs = 50;
 const retryMsMax = 200;
 const retryGrowth = 1.5;
 const retrySpread = 0.25;
-/** Whoever refuses will mostly do so again. */
+/**
+ * Retry delay after a rejected handshake. It is longer because the next attempt will probably be rejected
+ * too.
+ */
 const retryRefusedMs = 1_000;
 
 export class StreamDialer {
@@ -54,7 +60,10 @@ export class StreamDialer {
   private retryDelayMs = retryMs;
   /** Consecutive failed handshakes. Selects the key for the next attempt. */
   private failedHandshakes = 0;
-  /** What was logged last: a process that is away for long is not worth a line for each try. */
+  /**
+   * The last logged failure. Identical failures are not logged again, so a long outage does not flood the
+   * log.
+   */
   private loggedTrouble = '';
 
   constructor(
@@ -74,7 +83,7 @@ export class StreamDialer {
     this.stream?.close('stopped');
   }
 
-  /** To be told by whoever took the stream: it is over, connect again. */
+  /** Schedules a reconnect. The owner of the connection must call this when the connection closes. */
   lost({ reason, detail }: StreamEnd): void {
     this.stream = null;
     this.options.metrics.countClosed(reason);
@@ -88,7 +97,8 @@ export class StreamDialer {
     const socket = dial(this.address, keys.forAttempt(this.failedHandshakes));
     const timer = new HandshakeTimer((detail) => stream.close('silent', detail));
     timer.allow(connectTimeoutMs, 'no answer while connecting');
-    // Somebody is there: it may be slow, which a new try would not make better.
+    // The peer is listening. Give it the longer handshake timeout: if it is slow, reconnecting would not
+    // help.
     socket.once('connect', () => {
       this.failedHandshakes += 1;
       timer.allow(helloTimeoutMs, 'no hello');

@@ -1,4 +1,4 @@
-/** What becomes of streams, counted. */
+/** Metrics for peer connections: opened, closed and rejected connections, and bytes transferred. */
 import { counter } from '../metrics/declaration.js';
 import { closeReasons } from './framed-stream.js';
 import { refusals } from './handshake.js';

@@ -1,6 +1,6 @@
 /**
- * One connection to find out whether the process at an address is there and answers; nothing else is said on
- * it.
+ * Liveness probe: opens a connection and performs only the handshake, to check whether the expected process
+ * responds at an address.
  */
 import { dial } from './carrier.js';
 import type { ClusterKeys } from './cluster-keys.js';
@@ -37,7 +37,7 @@ export function probeStream(
   const timer = setTimeout(() => finish('silent'), timeoutMs);
   const ask = (attempt: number) => {
     const socket = dial(address, keys.forAttempt(attempt));
-    // An error that proves nothing leaves the question open until the time is over.
+    // Only a refused connection is conclusive. After any other error, the probe waits for its timeout.
     socket.on('error', (error: NodeJS.ErrnoException) => {
       if (error.code === 'ECONNREFUSED') finish('refused');
     });

@@ -1,8 +1,7 @@
 /**
- * Accepts streams: reads the Hello of whoever connects, lets the owner judge it, answers with its own. The
- * answer goes out even when the stream is refused, so that both sides can say why; but who is of another
- * cluster learns nothing. A probe gets its answer
- * and is closed.
+ * Accepts peer connections: reads the peer's `Hello`, responds with its own, and lets the handler accept or
+ * reject the peer. The response is sent even on rejection, so that both sides can log the reason, but a peer
+ * from another cluster receives a blank one. A probe connection is closed after the response.
  */
 import { createServer } from 'node:net';
 import { listenOn } from '../listen.js';
@@ -23,18 +22,20 @@ export interface ServerOptions {
   self: Self;
   keys: ClusterKeys;
   settings: StreamSettings;
-  /** From the connection to the end of the Hello. */
+  /** Timeout from accepting the connection until the peer's `Hello` is received. */
   helloTimeoutMs: number;
   logger: Logger;
   metrics: StreamMetrics;
 }
 
 export interface ServerHandler {
-  /** The newest run of a worker that is remembered here. */
+  /** Returns the latest boot of the peer that this process has recorded. */
   seen(hello: Hello): Hello['seen'];
-  /** What speaks against this stream, beyond what goes for all; null if nothing does. */
+  /** Runs checks in addition to `judgeHello`. Returns the reason for rejecting the peer, or null. */
   judge(hello: Hello): Refusal | null;
-  /** A stream is there; whoever takes it sets its handler and counts its end. */
+  /**
+   * Called after a successful handshake. The callee must set the connection's handler and count its close.
+   */
   opened(stream: FramedStream, hello: Hello): void;
 }
 
@@ -53,7 +54,7 @@ export class StreamServer {
     this.server.on('drop', () => options.metrics.countRefused('tooMany'));
   }
 
-  /** Resolves with the port that it listens on; rejects if the address cannot be used. */
+  /** Starts listening and resolves with the bound port. Rejects if the address cannot be bound. */
   async listen(address: Address): Promise<number> {
     const port = await listenOn(this.server, address.host, address.port);
     this.server.on('error', (error) => {
@@ -62,7 +63,7 @@ export class StreamServer {
     return port;
   }
 
-  /** Accepts no more; streams that were handed out stay. */
+  /** Stops accepting connections and aborts handshakes in progress. Established connections stay open. */
   close(): void {
     this.server.close();
     for (const stream of this.greeting) stream.close('stopped');

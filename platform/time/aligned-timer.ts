@@ -1,20 +1,20 @@
 /**
- * Timers that are aligned to the wall clock, so that all processes of a machine wake at the same moments. An
- * idle process pays for each time that it wakes: what can wait for such a moment is done together with the
- * rest, and with what others send then. Nothing relies on the alignment, nor on how often a timer fires. The
- * price is that all processes want the processor at once.
+ * Timers aligned to multiples of their period on the wall clock, so that all processes on a host wake at the
+ * same times. Each wakeup costs an idle process CPU time, and alignment coalesces its periodic work with the
+ * handling of other processes' periodic messages. The trade-off is that all processes need the CPU
+ * simultaneously. Correctness depends on neither the alignment nor the frequency.
  */
 
 /**
- * Milliseconds until the next aligned time: between a quarter of the period and one and a quarter, so that a
- * timer that fires a little early does not do the same work twice.
+ * Returns the milliseconds until the next aligned time. The result is between 0.25 and 1.25 periods, so that
+ * a timer that fires slightly early does not fire twice for the same period.
  */
 export function msToAlignedTime(everyMs: number, wall = Date.now()): number {
   const left = everyMs - (wall % everyMs);
   return left < everyMs / 4 ? left + everyMs : left;
 }
 
-/** Calls `run` at each aligned time, or at the next one if it is late. Returns the function that stops it. */
+/** Calls `run` at each aligned time, skipping missed ones. Returns a function that stops the timer. */
 export function startAlignedTimer(run: () => void, everyMs: number): () => void {
   let timer = setTimeout(fire, msToAlignedTime(everyMs));
   function fire(): void {

@@ -1,13 +1,13 @@
 /**
- * The real clock. Everything that decides takes the time from a port; this is what the programs put behind
- * it.
+ * The clock interface and its system implementation. Decision logic reads the time only through this
+ * interface.
  */
 import { performance } from 'node:perf_hooks';
 
 export interface Clock {
-  /** Monotonic milliseconds, with a fraction. */
+  /** Returns the monotonic time in fractional milliseconds. */
   now(): number;
-  /** Milliseconds since 1970: may jump. */
+  /** Returns the wall-clock time in milliseconds since the Unix epoch. It can jump. */
   wall(): number;
 }
 

@@ -1,18 +1,20 @@
 /**
- * What piles up during one turn of the event loop is done together at its end: first deferred work, then the
- * flushing of what that work has produced. So the messages of a turn leave in one write, without a delay of
- * their own. What may take a moment comes last; what it leads to is flushed right after it.
+ * Batches work at the end of an event loop iteration, in three phases: deferred work, flushes of its output,
+ * and finally slow work, whose output is flushed right after it. All messages of an iteration thus leave in
+ * one write, without an added timer delay.
  *
- * The end of a turn is put off while sockets have more to read: under load each look at them finds something,
- * and what comes of two looks costs one write and one message to the log. Nothing waits for a timer: as soon
- * as a look finds nothing, or after a few of them, the turn ends.
+ * The batch is extended while sockets keep delivering data. Under load, every poll finds more input, and the
+ * results of several polls then share one socket write and one message to the log. The batch ends as soon as
+ * a poll finds nothing, or after `looksMax` polls.
  */
 import { arrivals } from '../socket-bytes.js';
 
-/** Looks at the sockets beyond the first. More make larger batches, and let the slowest answers wait. */
+/**
+ * Maximum number of socket polls per batch. A higher value gives larger batches but increases tail latency.
+ */
 const looksMax = 4;
 
-/** Turns of this process that have ended with something done. What one turn does shares its price. */
+/** Number of batches that this process has run. The work in one batch shares its fixed cost. */
 export const turns = { count: 0 };
 
 export class EndOfTick {
@@ -23,19 +25,19 @@ export class EndOfTick {
   private looksLeft = 0;
   private arrivedBefore = 0;
 
-  /** Runs once, at the end of this turn; work deferred by deferred work runs in the same turn. */
+  /** Runs `run` once at the end of this iteration. Work that it defers in turn runs in the same batch. */
   readonly defer = (run: () => void): void => {
     this.work.push(run);
     this.schedule();
   };
 
-  /** Runs once, at the end of this turn, after all deferred work. */
+  /** Runs `run` once at the end of this iteration, after all deferred work. */
   readonly flush = (run: () => void): void => {
     this.flushes.push(run);
     this.schedule();
   };
 
-  /** Runs once, at the end of this turn, when all else is flushed. */
+  /** Runs `run` once at the end of this iteration, after all flushes. */
   readonly last = (run: () => void): void => {
     this.lasts.push(run);
     this.schedule();
@@ -49,7 +51,10 @@ export class EndOfTick {
     setImmediate(this.lookAgain);
   }
 
-  /** The first time always, since nothing tells whether there was more to read when the turn began. */
+  /**
+   * Polls again or runs the batch. It always polls once more, since it is unknown whether input was pending
+   * at first.
+   */
   private readonly lookAgain = (): void => {
     this.looksLeft -= 1;
     const isFirst = this.looksLeft === looksMax - 1;
@@ -75,8 +80,8 @@ export class EndOfTick {
   };
 
   private settle(): void {
-    // New entries schedule a turn of their own: a piece of work that always defers more must not stop the
-    // world. One extra round is allowed, since work commonly defers the sending of what it produced.
+    // Run two rounds, because work commonly defers sending its output. Anything deferred later waits for the
+    // next batch, so that work that keeps deferring cannot block the event loop.
     for (let round = 0; round < 2; round += 1) {
       const work = this.work;
       this.work = [];

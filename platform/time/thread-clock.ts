@@ -1,14 +1,14 @@
 /**
- * A clock that stands still while its thread waits for a processor core: what a call to the disk takes by it
- * is the disk's doing, however busy the machine is. Linux keeps books of those waits for each thread; where
- * there are none, this clock is like any other.
+ * A clock that excludes the time its thread spends waiting for a CPU. Disk latency measured with it is
+ * therefore independent of CPU contention. It uses Linux's per-thread scheduler statistics; where those are
+ * unavailable, it is an ordinary monotonic clock.
  */
 import { openSync, readSync } from 'node:fs';
 import { performance } from 'node:perf_hooks';
 
 /**
- * Of the thread that opens it: nanoseconds on a core, nanoseconds of waiting for one, and turns, as decimal
- * numbers (Documentation/scheduler/sched-stats.rst of Linux).
+ * Scheduler statistics of the thread that opens the file: nanoseconds running, nanoseconds waiting on a run
+ * queue, and the number of timeslices. See Documentation/scheduler/sched-stats.rst in the Linux sources.
  */
 const ownBooks = '/proc/thread-self/schedstat';
 const lineBytesMax = 64;
@@ -20,25 +20,26 @@ export class ThreadClock {
   private readonly books: number | null;
   private readonly line = Buffer.alloc(lineBytesMax);
 
-  /** To be made on the thread that asks it. Its file stays open. */
+  /** Must be called on the thread that will read the clock. The file is never closed. */
   constructor(file = ownBooks) {
     this.books = openedOrNull(file);
   }
 
-  /** Milliseconds since the process began, without those that the thread waited for a core. */
+  /** Returns the milliseconds since the process started, minus this thread's wait for a CPU. */
   now(): number {
     return performance.now() - this.waitedMs();
   }
 
   /**
-   * Milliseconds since `startedAt`, which `now` has said. A wait that falls between the two looks of `now`,
-   * at the clock and at the books, is counted wrongly: too much at the beginning, too little at the end.
+   * Returns the milliseconds since `startedAt`, a value from `now`. If the thread is preempted within `now`,
+   * between reading the clock and the statistics, the result is too high (at the start) or too low (at the
+   * end).
    */
   since(startedAt: number): number {
     return Math.max(0, this.now() - startedAt);
   }
 
-  /** Milliseconds so far. */
+  /** Returns the total time that this thread has waited for a CPU, in milliseconds. */
   waitedMs(): number {
     if (this.books === null) return 0;
     const length = readSync(this.books, this.line, 0, lineBytesMax, 0);

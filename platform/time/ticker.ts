@@ -1,12 +1,12 @@
 /**
- * Calls a state machine at a steady pace, and more rarely while the machine says that it is idle: an idle
- * process pays for each time that it wakes.
+ * Ticks a state machine at a fixed interval, and at a longer one while it reports that it is idle, because
+ * each wakeup costs an idle process CPU time.
  */
 import { msToAlignedTime } from './aligned-timer.js';
 
 export interface Pace {
   everyMs: number;
-  /** While it is idle, at aligned times. */
+  /** The interval while idle. These ticks are aligned to the wall clock. */
   idleMs: number;
 }
 
@@ -14,7 +14,7 @@ export class Ticker {
   private timer: NodeJS.Timeout | null = null;
   private isIdle = false;
 
-  /** `tick` answers whether it left anything that time alone will move on. */
+  /** @param tick - Returns `busy` if the state machine has pending time-dependent work. */
   constructor(
     private readonly tick: () => 'busy' | 'idle',
     private readonly pace: Pace,
@@ -24,7 +24,7 @@ export class Ticker {
     this.wait(this.pace.everyMs);
   }
 
-  /** Something came that time will move on: the machine is no longer idle. */
+  /** Returns to the regular interval. Call it when an event gives the state machine time-dependent work. */
   wake(): void {
     if (!this.isIdle) return;
     this.stop();
@@ -43,7 +43,7 @@ export class Ticker {
 
   private readonly run = (): void => {
     const { everyMs, idleMs } = this.pace;
-    // A tick that calls `wake` itself is followed by one wait, not by two.
+    // Clear the flag first, so that a tick that calls `wake` does not schedule a second timer.
     this.isIdle = false;
     this.isIdle = this.tick() === 'idle';
     this.wait(this.isIdle ? msToAlignedTime(idleMs) : everyMs);

@@ -1,21 +1,21 @@
 /**
- * X.509 certificates in DER (RFC 5280, X.690), as far as a store needs them for itself: keys on the curve
- * P-256, one name, and the extensions that clients look for. What is read of certificates, Node reads.
+ * A minimal encoder for X.509 certificates in DER (RFC 5280, X.690), sufficient for a cluster's own CA: P-256
+ * keys, a common name, and the extensions that clients require. Parsing is left to Node.
  */
 import { createHash, randomBytes, sign } from 'node:crypto';
 import type { KeyObject } from 'node:crypto';
 import { isIP } from 'node:net';
 
 export interface CertificateContents {
-  /** For people. */
+  /** The subject's common name, for display only. */
   subject: string;
   issuer: string;
   publicKey: KeyObject;
   issuerKey: KeyObject;
-  /** Milliseconds since 1970. */
+  /** Validity period, in milliseconds since the Unix epoch. */
   from: number;
   to: number;
-  /** Host names and addresses that it stands for; null for an authority. */
+  /** Subject alternative names (host names and IP addresses); null for a CA certificate. */
   names: readonly string[] | null;
 }
 
@@ -30,12 +30,12 @@ const commonName = identifier('550403');
 const serverAuth = identifier('2b06010505070301');
 const isTrue = Buffer.of(0x01, 0x01, 0xff);
 
-/** In PEM. `issuerPrivateKey` signs it. */
+/** Returns a certificate in PEM format, signed with `issuerPrivateKey`. */
 export function writeCertificate(contents: CertificateContents, issuerPrivateKey: KeyObject): string {
   const { subject, issuer, publicKey, issuerKey, from, to, names } = contents;
   const version = der(0xa0, der(0x02, Buffer.of(2)));
   const serial = randomBytes(16);
-  // Positive, and without a byte too many.
+  // DER requires a minimal encoding, and the serial number must be positive.
   serial[0] = ((serial[0] ?? 0) & 0x3f) | 0x40;
   const extensions = [
     extension('551d0e', octets(keyIdOf(publicKey))),
@@ -57,12 +57,15 @@ export function writeCertificate(contents: CertificateContents, issuerPrivateKey
   return ['-----BEGIN CERTIFICATE-----', ...lines, '-----END CERTIFICATE-----', ''].join('\n');
 }
 
-/** It may sign others: `keyCertSign` and `cRLSign`. */
+/**
+ * Returns the extensions of a CA certificate: basic constraints, and the key usages `keyCertSign` and
+ * `cRLSign`.
+ */
 function ofAuthority(): Buffer[] {
   return [extension('551d13', sequence(isTrue), true), extension('551d0f', bits(1, Buffer.of(0x06)), true)];
 }
 
-/** It may sign handshakes of a server by these names. */
+/** Returns the extensions of a TLS server certificate for `names`. */
 function ofServer(names: readonly string[]): Buffer[] {
   const entries = names.map((name) => {
     return isIP(name) === 0 ? der(0x82, Buffer.from(name, 'latin1')) : der(0x87, addressBytes(name));
@@ -83,7 +86,7 @@ function nameOf(text: string): Buffer {
   return sequence(der(0x31, sequence(commonName, der(0x0c, Buffer.from(text, 'utf8')))));
 }
 
-/** Two digits for the year until 2049, four from then on. */
+/** Encodes a time as UTCTime through 2049 and as GeneralizedTime afterwards (RFC 5280, section 4.1.2.5). */
 function timeOf(ms: number): Buffer {
   const digits = new Date(ms).toISOString().replace(/[-:T]|\.\d+/g, '');
   return digits < '2050' ? der(0x17, Buffer.from(digits.slice(2))) : der(0x18, Buffer.from(digits));

@@ -1,16 +1,16 @@
 /**
- * Handshakes take turns. Each costs a millisecond or so of the one thread that also renews leases:
- * thousands of clients that come back at once would keep it from that for seconds. A few at a time take no
- * longer in all.
+ * Rate limiter for TLS handshakes. Each takes about a millisecond on the main thread, which also renews read
+ * leases, so thousands of clients that reconnect simultaneously would block renewals for seconds. Admitting a
+ * few at a time does not increase the total duration.
  */
 
 const perTurn = 4;
 const turnMs = 10;
 
 export class HandshakeTurns {
-  /** In their order. Whoever leaves costs those behind it no time. */
+  /** Waiting handshakes in arrival order. A cancelled one is removed and does not delay the others. */
   private readonly waiting = new Set<() => void>();
-  /** In the turn that goes on. */
+  /** Number of handshakes started in the current interval. */
   private begun = 0;
   private isTurning = false;
 
@@ -19,7 +19,7 @@ export class HandshakeTurns {
       setTimeout(run, delayMs),
   ) {}
 
-  /** Calls `begin` at once, or when it is its turn. Answers what gives up a turn that has not come. */
+  /** Calls `begin` immediately or when the rate limit allows. Returns a function that cancels the wait. */
   take(begin: () => void): () => void {
     const leave = () => void this.waiting.delete(begin);
     if (this.begun >= perTurn || this.waiting.size > 0) {

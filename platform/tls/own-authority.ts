@@ -1,13 +1,13 @@
 /**
- * A certificate authority that a store has for itself, where nobody else issues certificates: made once,
- * believed by whoever is given its certificate, and used again for each new one of the store.
+ * A self-signed certificate authority (CA) for a cluster that has no external issuer. It is created once and
+ * signs every serving certificate of the cluster, so clients need to trust only its certificate.
  */
 import { createPrivateKey, generateKeyPairSync, X509Certificate } from 'node:crypto';
 import type { KeyObject } from 'node:crypto';
 import { isIP } from 'node:net';
 import { writeCertificate } from './certificate-writer.js';
 
-/** Both in PEM. */
+/** A certificate and its private key, both in PEM format. */
 export interface KeyedCertificate {
   cert: string;
   key: string;
@@ -16,13 +16,16 @@ export interface KeyedCertificate {
 const dayMs = 86_400_000;
 const authorityDays = 3_650;
 const serverDays = 365;
-/** Before it ends by so much, another one takes its place: in time for whoever does not look for months. */
+/**
+ * A serving certificate is renewed this long before it expires, which leaves months to notice a failed
+ * renewal.
+ */
 const renewBeforeDays = 122;
-/** Clocks of clients may be behind. */
+/** Certificates are backdated by this much, because clients' clocks may be behind. */
 const earlierMs = 3_600_000;
 const nameMax = 64;
 
-/** `now`: milliseconds since 1970. */
+/** Creates a self-signed CA. `now` is in milliseconds since the Unix epoch. */
 export function newAuthority(name: string, now: number): KeyedCertificate {
   const { publicKey, privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
   const subject = name.slice(0, nameMax);
@@ -31,7 +34,7 @@ export function newAuthority(name: string, now: number): KeyedCertificate {
   return { cert: writeCertificate(contents, privateKey), key: pemOf(privateKey) };
 }
 
-/** For a server of these names, the first of which it is called by. */
+/** Issues a serving certificate for `names`. The first name becomes its common name. */
 export function issue(authority: KeyedCertificate, names: readonly string[], now: number): KeyedCertificate {
   const issuer = new X509Certificate(authority.cert);
   const { publicKey, privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
@@ -47,7 +50,10 @@ export function issue(authority: KeyedCertificate, names: readonly string[], now
   return { cert: writeCertificate(contents, createPrivateKey(authority.key)), key: pemOf(privateKey) };
 }
 
-/** It is from this authority, stands for these names, and for a good while yet. */
+/**
+ * Whether the certificate is signed by `authority`, matches its key, covers `names` and is not due for
+ * renewal.
+ */
 export function isGood(
   { cert, key }: KeyedCertificate,
   authority: KeyedCertificate,
@@ -59,7 +65,7 @@ export function isGood(
     const issuer = new X509Certificate(authority.cert);
     const told = known.subjectAltName?.split(', ').map((name) => name.replace(/^DNS:/, '')) ?? [];
     return (
-      // No certificate lasts longer than its authority.
+      // A certificate cannot outlive its CA, so renewal would not extend one that expires with the CA.
       Date.parse(known.validTo) >= Math.min(now + renewBeforeDays * dayMs, Date.parse(issuer.validTo)) &&
       known.verify(issuer.publicKey) &&
       known.checkPrivateKey(createPrivateKey(key)) &&
@@ -70,7 +76,7 @@ export function isGood(
   }
 }
 
-/** It can sign. */
+/** Whether the certificate is an unexpired CA certificate that matches its private key. */
 export function isGoodAuthority({ cert, key }: KeyedCertificate, now: number): boolean {
   try {
     const known = new X509Certificate(cert);

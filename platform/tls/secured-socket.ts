@@ -1,13 +1,19 @@
-/** The server's end of TLS, over a connection that was accepted and of which something may have been read. */
+/**
+ * The server side of a TLS connection, over an accepted socket from which the first bytes may have been
+ * peeked.
+ */
 import type { Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
 import type { SecureContext } from 'node:tls';
 
 export interface HandshakeOptions {
   context: SecureContext;
-  /** Of a process of the cluster, which shows no certificate and asks for none; null if it is not known. */
+  /**
+   * Returns the pre-shared key with which a cluster process connects instead of a certificate, or null if the
+   * identity is unknown.
+   */
   secretOf: (identity: string) => Buffer | null;
-  /** After which it emits `timeout`. */
+  /** Handshake timeout, after which the socket emits `timeout`. */
   withinMs: number;
 }
 
@@ -22,11 +28,11 @@ export class SecuredSocket extends TLSSocket {
       handshakeTimeout: withinMs,
       pskCallback: (_socket: unknown, identity: string) => secretOf(identity),
     } as ConstructorParameters<typeof TLSSocket>[1]);
-    // What breaks it later on is told to servers of Node's own alone.
+    // Node reports later TLS errors only through this internal event, which only its own servers handle.
     this.on('_tlsError', () => this.destroy());
   }
 
-  /** Node resets connections of TCP alone. */
+  /** Resets the underlying socket, because Node can reset only plain TCP sockets. */
   override resetAndDestroy(): this {
     this.carrier.resetAndDestroy();
     return this;

@@ -1,6 +1,6 @@
 /**
- * The certificate by which clients know a process, and the keys by which they resume their sessions. Its
- * files are read again and again, so that a new one restarts nothing; what cannot be used changes nothing.
+ * The serving certificate of the client port, and its TLS session ticket keys. The files are reloaded
+ * periodically, so renewal needs no restart. Invalid files leave the current certificate in use.
  */
 import { createPrivateKey, hkdfSync, X509Certificate } from 'node:crypto';
 import { readFileSync } from 'node:fs';
@@ -13,33 +13,36 @@ export interface CertificateFiles {
   tlsKey: string;
 }
 
-/** A person can put it right: the message says how. */
+/** The certificate files are unreadable or invalid. The message describes what to fix. */
 export class CertificateError extends Error {
   override readonly name = 'CertificateError';
 }
 
 export interface CertificateFollower {
-  /** `endsAt`: of the one that is used from now on, in milliseconds since 1970. */
+  /**
+   * Called when a new certificate takes effect. `endsAt` is its expiry time in milliseconds since the Unix
+   * epoch.
+   */
   changed(endsAt: number): void;
   refused(reason: string): void;
 }
 
 /**
- * Without P-384, which clients on Node.js offer first: with it a handshake takes 4 ms of processor time,
- * not 1.
+ * P-384 is excluded: Node.js clients offer it first, and it raises the CPU time of a handshake from 1 ms to 4
+ * ms.
  */
 const settings = { minVersion: 'TLSv1.2', ecdhCurve: 'X25519:P-256' } as const;
 const rereadMs = 10_000;
-/** While there is none, clients wait for it. */
+/** Polling interval while there is no certificate. It is shorter because clients are waiting for one. */
 const awaitMs = 1_000;
 const ticketKeyBytes = 48;
 /** The extended key usages `serverAuth` and `anyExtendedKeyUsage` (RFC 5280, section 4.2.1.12). */
 const serverUsages = ['1.3.6.1.5.5.7.3.1', '2.5.29.37.0'];
 
 export class ServerCertificate {
-  /** Null while there is none that can be used. */
+  /** Null until a usable certificate has been loaded. */
   context: SecureContext | null = null;
-  /** Milliseconds since 1970; 0 while there is none. */
+  /** Expiry time in milliseconds since the Unix epoch; 0 without a certificate. */
   endsAt = 0;
   private startsAt = 0;
   private contents = '';
@@ -101,7 +104,10 @@ export class ServerCertificate {
     return true;
   }
 
-  /** Tells at once what is there, and from then on what has changed; a refusal once. */
+  /**
+   * Loads the files, then keeps polling them. Reports every change to `follower`, and each distinct error
+   * once.
+   */
   follow(follower: CertificateFollower): void {
     let told = '';
     const look = () => {
@@ -119,7 +125,7 @@ export class ServerCertificate {
   }
 }
 
-/** What is wrong with the files, as a sentence; '' if nothing is. */
+/** Validates the certificate files. Returns an error message, or '' if they are usable. */
 export function certificateProblem(files: CertificateFiles): string {
   try {
     new ServerCertificate(files, null).read();
@@ -146,7 +152,10 @@ function validityProblem(startsAt: number, endsAt: number, now: number): string 
   return startsAt > now ? `it is not valid before ${new Date(startsAt).toISOString()}` : '';
 }
 
-/** The same in all processes of the cluster, so that a client resumes its session at any of them. */
+/**
+ * Derives the session ticket keys from the cluster key, so that a client can resume its session on any
+ * worker.
+ */
 function ticketKeysOf(secret: Buffer): Buffer {
   return Buffer.from(hkdfSync('sha256', secret, '', 'session tickets of clients', ticketKeyBytes));
 }

@@ -1,4 +1,7 @@
-/** Spans are made only if they are sent somewhere: else the library behind is not even loaded. */
+/**
+ * Creates the tracer, or returns null if no endpoint is configured. The OpenTelemetry SDK is loaded only if
+ * needed.
+ */
 import type { Tracer, TracerOptions } from './tracer.js';
 
 export async function startTracer(options: TracerOptions): Promise<Tracer | null> {

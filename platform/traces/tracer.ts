@@ -1,14 +1,15 @@
 /**
- * Spans, as whoever makes them sees them. The library behind is loaded only if spans are sent somewhere: a
- * program that traces nothing neither loads it nor asks it anything.
+ * The tracing interface. It is independent of the OpenTelemetry SDK, so a process without tracing never loads
+ * that library.
  */
 
 export type Attributes = Record<string, string | number | boolean>;
 
 export interface Tracer {
   /**
-   * Begins a span. `parent`: W3C traceparent of the span that caused it; '' for none, which begins a trace.
-   * Times are monotonic milliseconds of this process.
+   * Starts a span. Times are in milliseconds on this process's monotonic clock.
+   *
+   * @param parent - The W3C `traceparent` of the parent span; '' starts a new trace.
    */
   start(
     name: string,
@@ -16,28 +17,28 @@ export interface Tracer {
     parent: string,
     startedAtMs: number,
   ): ActiveSpan;
-  /** Sends what is waiting. */
+  /** Flushes pending spans and shuts down the exporter. */
   close(): Promise<void>;
 }
 
 export interface ActiveSpan {
-  /** For those that it causes, here or in another process. */
+  /** The W3C `traceparent` for child spans, in this or another process. */
   readonly traceparent: string;
-  /** `failure`: why what it stands for came to nothing; '' if it did not. */
+  /** Ends the span. A non-empty `failure` sets its status to error, with that message. */
   end(endedAtMs: number, attributes: Attributes, failure?: string): void;
 }
 
 const form = /^[\da-f]{2}-[\da-f]{32}-[\da-f]{16}-[\da-f]{2}$/;
 
-/** As W3C Trace Context writes it; the version ff and ids of zeros are none. */
+/** Whether `text` is a valid W3C Trace Context `traceparent`. Version `ff` and all-zero IDs are invalid. */
 export function isTraceparent(text: string): boolean {
   return form.test(text) && !text.startsWith('ff') && !/^..-0{32}|-0{16}-..$/.test(text);
 }
 
 export interface TracerOptions {
-  /** Of an OTLP receiver, for traces over HTTP; null to trace nothing. */
+  /** URL of an OTLP/HTTP traces receiver; null disables tracing. */
   endpoint: string | null;
-  /** Of the traces that begin here, the part that is kept: 0 to 1. */
+  /** Sampling ratio, from 0 to 1, for traces that start in this process. */
   ratio: number;
   service: string;
   instance: string;
