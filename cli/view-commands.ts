@@ -84,7 +84,7 @@ async function readRestarts(
   try {
     return (await readView<RestartsView>(await controllers(), '/v1/safety', timeout, fetch)).view;
   } catch (error) {
-    // The worker is unreachable.
+    // The controller is unreachable.
     if (error instanceof KvorumError) return null;
     throw error;
   }

@@ -1,7 +1,8 @@
 /** A cluster of the oldest supported release is upgraded one process at a time, and rolled back. */
 import { mkdirSync, rmSync } from 'node:fs';
-import { afterAll, beforeAll, describe, expect, it, jest } from '@jest/globals';
-import { buildBaseline, hasBaseline } from '../support/baseline-release.js';
+import { afterAll, beforeAll, expect, it, jest } from '@jest/globals';
+import { buildBaseline } from '../support/baseline-release.js';
+import { describeWith } from '../support/needs.js';
 import { eventually } from './cluster.js';
 import { currentBuild, LoneProcesses } from './lone-processes.js';
 
@@ -68,7 +69,7 @@ async function restartController(): Promise<void> {
   await fullyReplicated();
 }
 
-(hasBaseline() ? describe : describe.skip)('a cluster of release 0.2.0', () => {
+describeWith('baseline release')('a cluster of release 0.2.0', () => {
   beforeAll(async () => {
     cluster = await LoneProcesses.create(workers.length);
     mkdirSync(cluster.of('baseline'));

@@ -1,22 +1,16 @@
 /** Builds the oldest supported release from the Git history, for tests of upgrades and rollbacks. */
-import { execFileSync, spawnSync } from 'node:child_process';
+import { execFileSync } from 'node:child_process';
 import { symlinkSync } from 'node:fs';
 import path from 'node:path';
 import { buildSync } from 'esbuild';
+import { baselineRevision } from './machine.js';
 
-/** Release 0.2.0. */
-const revision = '3272f218';
 const root = path.resolve(import.meta.dirname, '../../..');
-
-/** Returns whether the clone contains the baseline revision. A shallow clone does not. */
-export function hasBaseline(): boolean {
-  return spawnSync('git', ['cat-file', '-e', `${revision}^{commit}`], { cwd: root }).status === 0;
-}
 
 /** Compiles the baseline's worker and controller in an empty directory, and returns the output directory. */
 export function buildBaseline(directory: string): string {
   const archive = path.join(directory, 'source.tar');
-  execFileSync('git', ['archive', '--output', archive, revision], { cwd: root });
+  execFileSync('git', ['archive', '--output', archive, baselineRevision], { cwd: root });
   execFileSync('tar', ['-xf', archive, '-C', directory]);
   symlinkSync(path.join(root, 'node_modules'), path.join(directory, 'node_modules'));
   const entryPoints = ['core', 'platform', 'node', 'operator'].map((name) => `${name}/**/*.ts`);

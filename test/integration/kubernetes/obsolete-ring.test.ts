@@ -1,0 +1,24 @@
+/** An operator that finds a ring older than data format 2 leaves the running cluster as it is. */
+import { expect, it } from '@jest/globals';
+import type { ConfigMap } from '../../../operator/kubernetes/api/api-objects.js';
+import { killOperators, newModel, stored, until } from './secured-model.js';
+
+it('reports the upgrade path, and replaces neither the ring nor any pod', async () => {
+  const cluster = newModel();
+  cluster.createCluster({});
+  cluster.startOperator();
+  await until(cluster, () => cluster.condition('Ready') === 'True');
+  killOperators(cluster);
+  const ring = () => stored(cluster, 'api/v1/configmaps', 'kv-ring');
+  const ringText = () => (ring() as ConfigMap).data?.['ring.json'] ?? '';
+  const obsolete = ringText().replace(/"formatVersion":\d+/, '"formatVersion":1');
+  cluster.api.update(ring(), (object) => Object.assign(object, { data: { 'ring.json': obsolete } }));
+  const pods = () => cluster.pods().map(({ metadata }) => metadata.uid);
+  const before = pods();
+
+  cluster.patchSpec({ image: 'kvorum:2' });
+  cluster.startOperator();
+  await cluster.time.run(180_000);
+  expect(JSON.stringify(cluster.status)).toContain('Run release 0.2.0 until the data format is 2');
+  expect([ringText(), pods()]).toEqual([obsolete, before]);
+});
