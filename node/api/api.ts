@@ -96,13 +96,7 @@ export function createApi(options: ApiOptions): Api {
   });
   const shared = { faults, guard, gate, door };
   const http = new HttpServer({
-    routes: new ServedRoutes(options.routes ?? dataRoutes, {
-      service,
-      store,
-      limits,
-      clock,
-      metrics: requests,
-    }),
+    routes: new ServedRoutes(options.routes ?? dataRoutes, { service, limits, clock, metrics: requests }),
     service,
     refused: (method, status) => requests.counted(method, status),
     others: createViewsApp({ ...options, ...shared, service, keyBytesMax: limits.keyBytesMax }),

@@ -31,13 +31,11 @@ import { WatchEndpoint } from './watch/watch-endpoint.js';
 import { KvEndpoint } from './kv-endpoint.js';
 import { ClaimEndpoint } from './queues/claim-endpoint.js';
 import { RedriveEndpoint } from './queues/redrive-endpoint.js';
-import type { Store } from '../ports.js';
 import type { KvService } from '../service/kv-service.js';
 
-/** What endpoints are made of. */
+/** The dependencies of endpoints. They have no access to the store except through the service. */
 export interface DataServices {
   service: KvService;
-  store: Store;
   limits: Limits;
   clock: Clock;
   metrics: ApiMetrics;

@@ -19,13 +19,15 @@ import { checkTransactionalCondition, invalid, ttlMsOf } from '../service/write.
 import type { Expiry } from '../service/write.js';
 import { parseTagCondition, writePrecondition } from './entity-tag.js';
 import type { RequestHead } from './http/request-head.js';
-import { checkedKey, keyOf, parseQuery } from './key-path.js';
+import { checkedKey, keyOf, kvPrefix, parseQuery } from './key-path.js';
 import type { SplitTarget } from './key-path.js';
 import { checkIdempotencyKey, decimalIn, rejectConditions } from './request-fields.js';
 import { waitIn } from './watch/watch-call.js';
 
 type PostCommand = IncrementCommand | RenewCommand | AppendCommand | ReleaseCommand;
-export type KeyCommand = GetCommand | GetVersionCommand | PutCommand | DeleteCommand | PostCommand;
+/** `encodedKey`: the key as it appears in the path, or '' if it is in the query. The response reuses it. */
+export type PutRequest = PutCommand & { encodedKey: string };
+export type KeyCommand = GetCommand | GetVersionCommand | PutRequest | DeleteCommand | PostCommand;
 
 type Parameters = ReadonlyMap<string, string>;
 
@@ -46,7 +48,7 @@ export function parseCall(head: RequestHead, { path, query }: SplitTarget, limit
   if (method === 'POST') return parsePost(head, path, parseQuery(query, postParameters), limits);
   if (method === 'PUT') {
     const parameters = parseQuery(query, putParameters);
-    return parsePut(head, keyOf(path, parameters, limits.keyBytesMax), parameters);
+    return parsePut(head, keyOf(path, parameters, limits.keyBytesMax), parameters, path);
   }
   const parameters = parseQuery(query, method === 'DELETE' ? deleteParameters : readParameters);
   const key = keyOf(path, parameters, keyBytesMost);
@@ -89,7 +91,7 @@ function parseGet(
   };
 }
 
-function parsePut(head: RequestHead, key: Uint8Array, parameters: Parameters): PutCommand {
+function parsePut(head: RequestHead, key: Uint8Array, parameters: Parameters, path: string): PutRequest {
   const wait = parameters.get('wait');
   return {
     type: 'put',
@@ -100,6 +102,7 @@ function parsePut(head: RequestHead, key: Uint8Array, parameters: Parameters): P
     expiry: parseExpiry(parameters.get('ttl'), parameters.get('with')),
     idempotencyKey: checkIdempotencyKey(head.idempotencyKey),
     waitMs: wait === undefined ? null : waitIn(wait),
+    encodedKey: path.slice(kvPrefix.length),
   };
 }
 

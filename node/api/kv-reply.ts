@@ -12,7 +12,10 @@ import type { RenewCommand } from '../service/operations/renew.js';
 import type { Applied, PreconditionFailed } from '../service/store-operations.js';
 import { formatVersion } from '../service/versions.js';
 
-type WriteCommand = PutCommand | DeleteCommand | RenewCommand;
+type WriteCommand = (PutCommand | DeleteCommand | RenewCommand) & { encodedKey?: string };
+
+/** Matches a path segment that has no percent-encoding and needs no escaping in JSON. */
+const plainKey = /^[!$&-[\]-~]+$/;
 
 const errorCodes: Record<NotAppliedReason, ErrorCode> = {
   moved: 'unavailable',
@@ -68,7 +71,7 @@ export function writeReply(command: WriteCommand, result: PutResult): Reply {
   if (result.type !== 'applied') return withWaited(writeFailure(result), result.waitedMs);
   return command.type === 'delete'
     ? deleted(result)
-    : withWaited(receipt(command.key, result), result.waitedMs);
+    : withWaited(receipt(command.key, result, command.encodedKey), result.waitedMs);
 }
 
 function writeFailure(result: Exclude<PutResult, { type: 'applied' }>): Reply {
@@ -96,14 +99,15 @@ function writeFailure(result: Exclude<PutResult, { type: 'applied' }>): Reply {
   }
 }
 
-/** Returns the response to an applied write of one key. It is assembled by hand, because it is hot. */
-export function receipt(key: Uint8Array, result: Applied): Reply {
+/** Returns the response to an applied write of one key. The JSON is assembled by hand for speed. */
+export function receipt(key: Uint8Array, result: Applied, encodedKey = ''): Reply {
+  const keyJson = plainKey.test(encodedKey) ? `"${encodedKey}"` : asciiJson(textOf(key));
   const { version, partition, acks, expiresInMs, heldForMs } = result;
   const text = formatVersion(version);
   const expiresIn = expiresInMs === undefined ? '' : `,"expiresIn":${expiresInMs / 1_000}`;
   const heldFor = heldForMs === undefined ? '' : `,"heldFor":${heldForMs / 1_000}`;
   const body =
-    `{"key":${asciiJson(textOf(key))},"version":"${text}","partition":${partition},` +
+    `{"key":${keyJson},"version":"${text}","partition":${partition},` +
     `"epoch":${version.epoch},"acks":${acks}${expiresIn}${heldFor}}\n`;
   return {
     status: result.created ? 201 : 200,

@@ -59,7 +59,7 @@ export const endingCases: readonly ClientCase[] = [
     name: 'sets and preserves TTLs in puts, updates, batches and transactions',
     async run(all) {
       const kv = all.collection('{ttl}:');
-      await kv.put('put', 'a', { ttl: 599.33405467916734 });
+      await kv.put('put', 'a', { ttl: 599.3340546791673 });
       await batch(kv, [{ op: 'put', key: 'batch', value: 'a', ttl: 600, ifAbsent: true }]);
       await kv.update('update', () => 'a', { ttl: 600 });
       await transaction(kv, (t) => {

@@ -1,12 +1,9 @@
 /**
- * Which keys a call touches or reveals, and how. Everything that the interface can be asked passes through
- * here before anything of it is performed. A new call, a new operation, and a new field of either do not
- * compile until this file says what they need.
+ * Returns the permissions that each request requires. Commands declare theirs in `node/service/operations`.
  *
- * Revealed is also what an answer tells beside what was asked for: whether a condition holds and the version
- * that a `412` shows, the number that an increment makes, and, to a repeated request, the first answer. So a
- * write with a condition needs `read`, and a repetition needs what the first request did. That a write tells
- * whether there was a value belongs to writing.
+ * Permissions cover everything that a response can reveal: whether a condition is met, the version in a `412`,
+ * the result of an increment, and the first response in a retry. A conditional write therefore requires `read`.
+ * Learning whether the key existed is part of `write`.
  */
 import type { Need } from '../../../core/access/rights.js';
 import { permissionsOf } from '../../service/commands.js';
