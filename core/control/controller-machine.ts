@@ -72,7 +72,7 @@ export class ControllerMachine {
       case 'access':
         return this.parts.access.publish(event.document, now);
       case 'markWanted':
-        // Restart the cut: one that started earlier may miss writes that this caller has seen.
+        // Restart the cut: an earlier cut may miss writes that this caller has seen.
         this.markWanted.push(event.done);
         this.parts.marks.begin(now);
         return this.tickMark(now);

@@ -1,7 +1,10 @@
 /**
- * Which epochs there can be. They follow the clock, 16 a second, and begin a turn higher where a clock is
- * behind (see `core/control/ring/epoch-clock.ts`). So one that is far above all that is known and above the
- * clock comes from nobody who counts as he should: whoever promised it could never promise a true one again.
+ * The range of valid epochs.
+ *
+ * Epochs follow the wall clock at 16 per second, offset by a multiple of the epoch wrap size if a clock is
+ * behind (see `core/control/ring/epoch-clock.ts`). An epoch far above both the known epochs and the clock
+ * therefore cannot come from a correct process. It must be rejected, because a replica that promised it could
+ * never promise a valid epoch again.
  */
 import type { RingRecord } from './ring-record.js';
 import { holds } from '../rules.js';
@@ -9,26 +12,32 @@ import { holds } from '../rules.js';
 export const epochsPerSecond = 16;
 /** 1 January 2026, UTC. */
 const clockStartMs = 1_767_225_600_000;
+/** The epoch wrap size: the step by which counting jumps when the clock is behind the epoch counter. */
 export const turn = 2 ** 32;
-/** Numbers of copies are made of an epoch and ten bits more, so there is as much room again above this. */
+/** Upper bound of epochs. A snapshot transfer ID is an epoch plus ten bits, so this leaves one spare bit. */
 export const epochsMax = 2 ** 42;
-/** 18 hours: clocks may be apart, and a cluster may have changed nothing for as long. */
+/** Tolerated jump in epochs, about 18 hours. It allows for clock skew and for a cluster that was idle. */
 export const leapMax = 2 ** 20;
 
-/** In epochs; 0 for a clock that cannot be right. */
+/** Converts wall-clock milliseconds to an epoch. Returns 0 if the time is implausible. */
 export function clockValue(wall: number): number {
   const value = Math.floor(((wall - clockStartMs) / 1_000) * epochsPerSecond);
   return value > 0 && value < epochsMax ? value : 0;
 }
 
-/** `known`: the highest that was heard so far. `wall`: 0 if the own clock is not to be asked. */
+/**
+ * Returns whether `epoch` is within the valid range.
+ *
+ * @param known - The highest epoch seen so far.
+ * @param wall - The wall-clock time, or 0 to ignore the local clock.
+ */
 export function isPossibleEpoch(epoch: number, known: number, wall: number): boolean {
   if (epoch <= known + leapMax || !holds('no-impossible-epoch')) return true;
   const clock = clockValue(wall);
   return epoch < epochsMax && (clock === 0 || epoch % turn <= clock + leapMax);
 }
 
-/** The highest number in it that others count on from. */
+/** Returns the highest version or epoch in the ring, from which later counting continues. */
 export function highestCount({ version, epochCounter, partitions }: RingRecord): number {
   return partitions.reduce(
     (highest, { epoch, attempt }) => Math.max(highest, epoch, attempt),

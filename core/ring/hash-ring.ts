@@ -1,30 +1,32 @@
 /**
- * The hash ring of the workers: each stands on it at many points, so that the order in which an arc meets
- * them depends on the arc, and one worker more or less changes only the arcs that it comes first in.
+ * Consistent hash ring of the workers. Each worker has many points (virtual nodes) on it, so every partition
+ * gets its own preference order, and adding or removing a worker affects only the partitions in whose order
+ * it ranks near the top.
  */
 import { hashBytes } from './hash.js';
 import type { WorkerId } from './ring-record.js';
 
 /**
- * Enough for a worker's share to lie near its mean; the load bound of the placement takes care of the rest.
+ * Virtual nodes per worker. This keeps each share near the mean, and the placement's load bound does the
+ * rest.
  */
 const pointsPerWorker = 64;
 
-/** An order is worked out this far at first, and each time that is not enough, this many times as far. */
+/** Initial length of a computed preference order. It is multiplied by `lengthGrowth` when more is needed. */
 const firstLength = 16;
 const lengthGrowth = 4;
 
-/** For any arc the order in which it prefers the workers. */
+/** Provides each partition's preference order of workers. */
 export class HashRing {
   readonly #workerCount: number;
-  /** Positions of the points in ascending order, and for each the index of its worker. */
+  /** Positions of the points in ascending order. `#workers` has the worker index of each point. */
   readonly #positions: Float64Array;
   readonly #workers: Uint32Array;
-  /** For each worker the last walk that met it. */
+  /** For each worker, the number of the last walk that visited it. */
   readonly #metInWalk: Uint32Array;
   #walks = 0;
 
-  /** `ids` must be distinct; workers are named by their index in it from here on. */
+  /** @param ids - Distinct worker IDs. Results identify workers by their index in this list. */
   constructor(ids: readonly WorkerId[]) {
     this.#workerCount = ids.length;
     const positions = new Float64Array(ids.length * pointsPerWorker);
@@ -41,12 +43,12 @@ export class HashRing {
     this.#metInWalk = new Uint32Array(ids.length);
   }
 
-  /** All workers in the order in which they are met clockwise from the start of the arc. */
+  /** Returns all workers in clockwise order from the start of the partition's hash range. */
   preference(partition: number, partitionCount: number): Preference {
     return new Preference((length) => this.#firstMet(partition / partitionCount, length));
   }
 
-  /** The first `length` workers of that order, or all. */
+  /** Returns up to `length` distinct workers, walking clockwise from `start`. */
   #firstMet(start: number, length: number): number[] {
     this.#walks += 1;
     const order: number[] = [];
@@ -77,23 +79,23 @@ export class HashRing {
 }
 
 /**
- * An order of all workers, worked out only as far as somebody looks: most searches end at its first few, and
- * with a thousand workers the whole orders of all arcs would be most of the work of a plan.
+ * A lazily computed preference order of all workers. Most searches end within the first few, and with a
+ * thousand workers, computing every complete order would dominate the planning time.
  */
 export class Preference {
   readonly #first: (length: number) => number[];
   #known: number[] = [];
   #asked = 0;
 
-  /** `first` gives that many of the order, or all if there are fewer. */
+  /** @param first - Returns the first `length` workers of the order, or all if there are fewer. */
   constructor(first: (length: number) => number[]) {
     this.#first = first;
   }
 
-  /** The worker at this place of the order, from 0 on; undefined beyond its end. */
+  /** Returns the worker at this zero-based position, or undefined beyond the end. */
   at(place: number): number | undefined {
     if (place >= this.#asked) {
-      // Fewer than asked for: there are no more.
+      // The last computation returned fewer workers than requested, so the order is complete.
       if (this.#known.length < this.#asked) return undefined;
       while (this.#asked <= place) this.#asked = Math.max(firstLength, this.#asked * lengthGrowth);
       this.#known = this.#first(this.#asked);
@@ -102,13 +104,13 @@ export class Preference {
   }
 }
 
-/** A fraction of the ring, from 0 up to but not including 1; 53 bits of the hash fit into it. */
+/** Returns the position of a virtual node in [0, 1), using 53 bits of the hash. */
 function positionOf(id: WorkerId, point: number): number {
   const { high, low } = hashBytes(bytesOf(`${point}#${id}`));
   return high / 2 ** 32 + (low >>> 11) / 2 ** 53;
 }
 
-/** Two bytes for each UTF-16 unit: any injective encoding serves, and core has no encoder. */
+/** Encodes text as UTF-16LE. Any injective encoding would do, and `core` has no `TextEncoder`. */
 function bytesOf(text: string): Uint8Array {
   const bytes = new Uint8Array(text.length * 2);
   for (let index = 0; index < text.length; index += 1) {

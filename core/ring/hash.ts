@@ -1,13 +1,13 @@
 /**
- * Where a key lies on the ring: a 64-bit hash of its bytes, whose top bits are the partition.
+ * Maps keys to partitions. The partition is given by the top bits of a 64-bit hash of the key.
  *
- * The hash decides where data is, so it can never change for a cluster that holds any: it is the first half
- * of MurmurHash3_x86_128 (Austin Appleby, SMHasher), which needs only 32-bit arithmetic and so is fast in
- * JavaScript. It spreads keys evenly; it does not withstand someone who chooses keys to collide.
+ * The hash determines where data is stored, so it can never change for an existing cluster. It is the first
+ * half of MurmurHash3_x86_128 (Austin Appleby, SMHasher), which needs only 32-bit arithmetic and is therefore
+ * fast in JavaScript. It spreads keys evenly, but does not resist deliberately colliding keys.
  */
 import { assert } from '../assert.js';
 
-/** The most partitions that a ring can have. */
+/** Maximum number of partitions in a ring. */
 export const partitionCountMax = 65_536;
 
 /** A position on the ring, as two unsigned 32-bit halves. */
@@ -16,7 +16,7 @@ export interface Hash64 {
   readonly low: number;
 }
 
-/** Read once: a global is looked up anew at each use where tests run in a context of their own. */
+/** Cached because, in the VM context that tests run in, a global is looked up on every use. */
 const { imul } = Math;
 
 const openingBrace = 0x7b;
@@ -28,9 +28,9 @@ const c3 = 0x38b34ae5;
 const c4 = 0xa1e38b93;
 
 /**
- * The hash of a key. Where the key has a tag, only the tag counts, so that an application can keep keys
- * together: the tag is what stands between the first `{` and the next `}`, unless that is empty (the rule of
- * Redis Cluster).
+ * Returns the hash of a key. If the key has a hash tag, only the tag is hashed, which lets an application
+ * keep keys in one partition. As in Redis Cluster, the tag is the text between the first `{` and the next
+ * `}`, unless that is empty.
  */
 export function hashKey(key: Uint8Array): Hash64 {
   const opening = indexOf(key, openingBrace, 0);
@@ -40,40 +40,40 @@ export function hashKey(key: Uint8Array): Hash64 {
   return hashBytes(key, opening + 1, closing);
 }
 
-/** What decides where a key lies besides the key itself, as text; null if it has no tag. */
+/** Returns the key's hash tag as a string with one character per byte, or null if it has none. */
 export function tagOf(key: Uint8Array): string | null {
   if (!hasTag(key)) return null;
   const opening = indexOf(key, openingBrace, 0);
   return String.fromCharCode(...key.subarray(opening + 1, indexOf(key, closingBrace, opening + 1)));
 }
 
-/** Whether what stands here decides where a key lies, whatever follows it. */
+/** Returns whether a key or prefix has a complete hash tag, which fixes the partition whatever follows it. */
 export function hasTag(beginning: Uint8Array): boolean {
   const opening = indexOf(beginning, openingBrace, 0);
   return opening !== -1 && indexOf(beginning, closingBrace, opening + 1) > opening + 1;
 }
 
-/** Of a short array sooner found by looking than by calling a built-in. */
+/** For short arrays, a loop is faster than the built-in `indexOf`. */
 function indexOf(bytes: Uint8Array, byte: number, from: number): number {
   for (let at = from; at < bytes.length; at += 1) if (bytes[at] === byte) return at;
   return -1;
 }
 
 /**
- * The partition that a key belongs to; `partitionCount` is a power of two, at most {@link partitionCountMax}.
+ * Returns the partition of `key`. `partitionCount` must be a power of two up to {@link partitionCountMax}.
  */
 export function partitionOf(key: Uint8Array, partitionCount: number): number {
   assert(isPartitionCount(partitionCount), 'partition count is not a power of two within its bounds');
-  // The top 16 bits scaled down: for a power of two the same as taking the top bits, for one partition too.
+  // Scale down the top 16 bits. For a power of two this equals taking the top bits, and it also works for 1.
   return ((hashKey(key).high >>> 16) * partitionCount) >>> 16;
 }
 
-/** Whether a ring may have this many partitions. */
+/** Returns whether `count` is a valid number of partitions. */
 export function isPartitionCount(count: number): boolean {
   return Number.isInteger(count) && count >= 1 && count <= partitionCountMax && (count & (count - 1)) === 0;
 }
 
-/** The first 64 bits of MurmurHash3_x86_128 of `bytes[start..end)`; no tags. */
+/** Returns the first 64 bits of MurmurHash3_x86_128 of `bytes[start..end)`, without regard to hash tags. */
 export function hashBytes(bytes: Uint8Array, start = 0, end = bytes.length, seed = 0): Hash64 {
   let [h1, h2, h3, h4] = [seed | 0, seed | 0, seed | 0, seed | 0];
   let position = start;
@@ -83,7 +83,7 @@ export function hashBytes(bytes: Uint8Array, start = 0, end = bytes.length, seed
     h3 = (imul(rotate(h3 ^ scramble(word(bytes, position + 8), c3, 17, c4), 15) + h4, 5) + 0x96cd1c35) | 0;
     h4 = (imul(rotate(h4 ^ scramble(word(bytes, position + 12), c4, 18, c1), 13) + h1, 5) + 0x32ac3b17) | 0;
   }
-  // An absent byte counts as zero, and a word of zeros changes nothing.
+  // The final partial block is padded with zeros, and an all-zero word leaves the state unchanged.
   if (position < end) h1 ^= scramble(lastWord(bytes, position, end), c1, 15, c2);
   if (position + 4 < end) h2 ^= scramble(lastWord(bytes, position + 4, end), c2, 16, c3);
   if (position + 8 < end) h3 ^= scramble(lastWord(bytes, position + 8, end), c3, 17, c4);
@@ -108,7 +108,7 @@ function rotate(value: number, bits: number): number {
   return (value << bits) | (value >>> (32 - bits));
 }
 
-/** Makes every bit of the result depend on every bit of the value. */
+/** MurmurHash3's `fmix32` finalizer, after which every output bit depends on every input bit. */
 function avalanche(value: number): number {
   let mixed = value;
   mixed = imul(mixed ^ (mixed >>> 16), 0x85ebca6b);
@@ -116,7 +116,7 @@ function avalanche(value: number): number {
   return mixed ^ (mixed >>> 16);
 }
 
-/** Four bytes, the lowest first; the caller knows that they are there. */
+/** Reads a little-endian 32-bit word. The caller must ensure that it is within bounds. */
 function word(bytes: Uint8Array, position: number): number {
   return (
     byteAt(bytes, position) |

@@ -1,15 +1,17 @@
 /**
- * Who holds what: consistent hashing with bounded loads, replicas in different zones, primaries spread
- * evenly, and as little moved as those bounds allow.
+ * Computes the replica placement: consistent hashing with bounded loads, with replicas in different zones,
+ * evenly spread primaries, and as few moves as these constraints allow.
  *
- * What must not be: a worker twice in a partition, a worker above its bound. The bound is higher where zones
- * of unequal size need it: four workers on three nodes lose no quorum with any one node only if the two that
- * are alone on theirs hold more. What gives way to the bound, and only where the workers of a zone cannot
- * hold their part even so: that a partition's replicas stand in different zones.
- * The same input gives the same placement, whatever order the members come in.
+ * Hard constraints: a worker has at most one replica of a partition, and no worker exceeds its load bound.
+ * The bound is raised if zones of unequal size require it. For example, four workers on three nodes keep
+ * every quorum after a node failure only if the two workers that have a node to themselves host more
+ * replicas. Zone separation is a soft constraint, relaxed only if a zone's workers cannot host their share
+ * even with the raised bound.
  *
- * Sources: "Consistent Hashing with Bounded Loads" (Mirrokni, Thorup, Zadimoghaddam 2016); the chains that
- * make room are augmenting paths of a bipartite flow.
+ * The result is deterministic, and independent of the order of the members.
+ *
+ * See "Consistent Hashing with Bounded Loads" (Mirrokni, Thorup, Zadimoghaddam 2016). The chains of moves
+ * that free up capacity are augmenting paths in a bipartite flow.
  */
 import { assert } from '../assert.js';
 import { isPartitionCount } from './hash.js';
@@ -18,44 +20,38 @@ import { PrimaryAssignment } from './primary-assignment.js';
 import { nobody, ReplicaAssignment } from './replica-assignment.js';
 import type { WorkerId } from './ring-record.js';
 
-/** The part of a member that placement looks at. Leave a worker out that is to hold nothing. */
+/** The member fields that placement uses. Omit any worker that must not host replicas. */
 export interface PlacementMember {
   readonly id: WorkerId;
   readonly zone: string;
 }
 
 export interface PartitionPlacement {
-  /** One that takes another's place stands where that one stood; otherwise the order means nothing. */
+  /** A replacement takes the list position of the voter that it replaces. The order has no other meaning. */
   readonly voters: readonly WorkerId[];
   /** One of the voters. */
   readonly primary: WorkerId;
 }
 
 export interface PlacementRequest {
-  /** Distinct ids; at least one. */
+  /** At least one member, all with distinct IDs. */
   readonly members: readonly PlacementMember[];
   readonly partitionCount: number;
   readonly replicationFactor: number;
-  /**
-   * What holds now, per partition the voters with the primary first; also workers that are no members any
-   * more.
-   */
+  /** The current voters of each partition, primary first. They may include former members. */
   readonly current?: readonly (readonly WorkerId[])[];
 }
 
-/** No worker holds more than this many tenths of the mean, rounded up. */
+/** Maximum load of a worker, in tenths of the mean load. The result is rounded up. */
 const loadBoundTenths = 11;
-/** The same for replicas where only that keeps them in different zones. */
+/** Raised replica bound, in tenths of the mean, used only if zone separation requires it. */
 const zonesBoundTenths = 20;
-/**
- * A worker with fewer than this many tenths of the mean is filled up: a gap that is left alone saves copies.
- */
+/** Load below which a worker is filled up, in tenths of the mean. Tolerating smaller gaps saves transfers. */
 const loadFloorTenths = 7;
 const roundsMax = 5;
 
 /**
- * The placement for these members; where there are fewer than the replication factor, all of them hold
- * everything.
+ * Computes the placement. With fewer members than the replication factor, each member hosts every partition.
  */
 export function planPlacement(request: PlacementRequest): PartitionPlacement[] {
   assert(request.members.length > 0, 'a placement needs a worker');
@@ -63,20 +59,21 @@ export function planPlacement(request: PlacementRequest): PartitionPlacement[] {
   assert(isPartitionCount(request.partitionCount), 'the partition count is valid');
   const plan = new PlacementPlan(request);
   plan.fillSlots();
-  // What one step moves may open a place for another; in practice nothing is left to do after the second
-  // round.
+  // A move in one step can enable a move in another. In practice this converges after two rounds.
   for (let round = 0; round < roundsMax && plan.improve(); round += 1);
   return plan.withPrimaries();
 }
 
-/** The most replicas, or primaries, that one of `workers` may hold of `total`. */
+/** Returns the maximum number of `total` replicas or primaries that one of `workers` workers may host. */
 export function loadBound(total: number, workers: number): number {
   return Math.ceil((loadBoundTenths * total) / (10 * workers));
 }
 
 /**
- * The most replicas that one worker may hold: the load bound, or as much more as keeps the replicas of every
- * partition in different zones, up to a bound of its own. `zoneSizes` are the numbers of workers.
+ * Returns the maximum number of replicas per worker: the load bound, raised as far as needed to keep each
+ * partition's replicas in different zones, but not beyond `zonesBoundTenths`.
+ *
+ * @param zoneSizes - The number of workers in each zone.
  */
 export function replicaBound(
   partitionCount: number,
@@ -110,7 +107,7 @@ class PlacementPlan {
   readonly #replicaCount: number;
   readonly #replicasPerZone: number;
   readonly #currentVoters: readonly (readonly number[])[];
-  /** Per partition the primary that it has now, if it may stay. */
+  /** The current primary of each partition, or `nobody` if it is no longer a member. */
   readonly #currentPrimaries: readonly number[];
   readonly #loadMax: number;
   readonly #assignment: ReplicaAssignment;
@@ -150,8 +147,8 @@ class PlacementPlan {
   }
 
   /**
-   * Keeps slots as they are; too many lose first those without a worker, then those that share a zone, then
-   * the last.
+   * Adjusts a partition's slots to `voterCount`. Surplus slots are removed in this order: vacant ones, those
+   * that share a zone, then the last.
    */
   #slotsFor(current: readonly number[], voterCount: number): number[] {
     const slots = [...current];
@@ -165,16 +162,16 @@ class PlacementPlan {
     if (vacant !== -1) return vacant;
     const sharesZone = (worker: number) =>
       slots.filter((other) => this.#zones[other] === this.#zones[worker]).length > 1;
-    // The first is the primary and stays as long as another can go.
+    // The first slot is the primary, which is kept as long as another slot can be removed.
     const candidates = slots.slice(1).filter(sharesZone);
     return slots.lastIndexOf(candidates.at(-1) ?? slots.at(-1) ?? nobody);
   }
 
-  /** Every partition gets the replicas that it lacks, first all those for which the zones have room. */
+  /** Fills all vacant slots, starting with those that can be filled within the zone limit. */
   fillSlots(): void {
     const assignment = this.#assignment;
     assignment.slots.forEach((slots, partition) => {
-      // Each round fills one.
+      // Each iteration fills one slot.
       while (slots.includes(nobody) && assignment.placeStrictly(partition, nobody));
     });
     assignment.slots.forEach((slots, partition) => {
@@ -182,7 +179,7 @@ class PlacementPlan {
     });
   }
 
-  /** One round of all that makes a complete placement better; false if there was nothing to do. */
+  /** Runs one round of improvements on a complete placement, and returns whether anything changed. */
   improve(): boolean {
     const before = this.#assignment.changeCount;
     this.#repairZones();
@@ -192,8 +189,8 @@ class PlacementPlan {
   }
 
   /**
-   * Replicas that share a zone are spread where another zone has room by now; no chains, which would copy
-   * much.
+   * Moves replicas that share a zone to another zone that now has capacity. It uses no chains, which would
+   * transfer too much data.
    */
   #repairZones(): void {
     const assignment = this.#assignment;
@@ -206,7 +203,7 @@ class PlacementPlan {
     });
   }
 
-  /** Workers that hold far less than the mean take replicas over, from those that hold most. */
+  /** Moves replicas from the most loaded workers to those far below the mean. */
   #fillWorkers(): void {
     const target = Math.floor(this.#replicaCount / this.#ids.length);
     const floor = this.#isFresh ? target : loadFloor(this.#replicaCount, this.#ids.length);
@@ -216,7 +213,9 @@ class PlacementPlan {
     }
   }
 
-  /** One replica from the most loaded worker that has a fitting one. */
+  /**
+   * Moves one replica to `taker` from the most loaded worker with a suitable one. Returns false if none has.
+   */
   #takeOver(taker: number): boolean {
     for (const giver of this.#byLoad().reverse()) {
       if (this.#assignment.load(giver) <= this.#assignment.load(taker) + 1) return false;
@@ -229,7 +228,7 @@ class PlacementPlan {
     return false;
   }
 
-  /** No worker stays above its bound. */
+  /** Moves replicas away from workers that exceed the load bound. */
   #shedExcess(): void {
     const assignment = this.#assignment;
     const loadMax = this.#loadMax;
@@ -244,7 +243,9 @@ class PlacementPlan {
     }
   }
 
-  /** What a worker holds, first what it is not primary of: that moves without moving a primary. */
+  /**
+   * Returns a worker's partitions, those that it does not lead first, since moving them needs no handover.
+   */
   #givable(giver: number): number[] {
     const held = this.#assignment.held(giver).sort((a, b) => a - b);
     const leads = (partition: number) => this.#currentPrimaries[partition] === giver;

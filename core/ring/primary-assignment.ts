@@ -1,24 +1,23 @@
 /**
- * Which voter of each partition is its primary. Moving a primary copies nothing, but it holds writes back for
- * a moment, so a primary stays where it is unless its worker has too many or another far too few.
+ * Selects which voter of each partition is its primary. Moving a primary copies no data but briefly pauses
+ * writes, so a primary stays in place unless its worker has too many or another has far too few.
  *
- * Loads are evened along paths: a primary moves to a voter of its partition, if need be one that passes
- * another on. As no worker holds more than its bound of replicas, the bound of primaries can always be met
- * (Hall's theorem: give every voter an equal fraction of its partition, and no worker has more than its
- * bound).
+ * Loads are balanced along augmenting paths: a primary moves to another voter of its partition, which may in
+ * turn pass on one of its own. Because no worker exceeds its replica bound, the primary bound can always be
+ * met (Hall's theorem: if every voter gets an equal fraction of its partition, no worker exceeds its bound).
  */
 import { assert } from '../assert.js';
 import { nobody } from './replica-assignment.js';
 
 export interface PrimaryLimits {
   readonly loadMax: number;
-  /** A worker with fewer takes some over, up to the target. */
+  /** A worker with fewer primaries than this takes some over, up to `loadTarget`. */
   readonly loadMin: number;
   readonly loadTarget: number;
 }
 
 export class PrimaryAssignment {
-  /** Per partition its primary, or {@link nobody} as long as none is chosen. */
+  /** The primary of each partition, or {@link nobody} until one is chosen. */
   readonly primaries: number[];
   readonly #voters: readonly (readonly number[])[];
   readonly #limits: PrimaryLimits;
@@ -44,8 +43,8 @@ export class PrimaryAssignment {
   }
 
   /**
-   * Gives a partition its primary: the voter with the fewest, one that already holds the data where there is
-   * one.
+   * Makes the voter with the fewest primaries the partition's primary, preferring voters that already have
+   * the data.
    */
   choose(partition: number, alreadyVoters: readonly number[]): void {
     const voters = this.#votersOf(partition);
@@ -56,7 +55,7 @@ export class PrimaryAssignment {
     this.#add(chosen, 1);
   }
 
-  /** Takes primaries from workers above the bound, then gives some to those that have far too few. */
+  /** Moves primaries away from workers above `loadMax`, then to workers below `loadMin`. */
   even(): void {
     this.#loads.forEach((_, worker) => {
       while (this.load(worker) > this.#limits.loadMax) this.#shed(worker);
@@ -93,7 +92,10 @@ export class PrimaryAssignment {
     );
   }
 
-  /** Breadth first from a worker to one that `isEnd`; then every partition on the path changes hands. */
+  /**
+   * Searches breadth-first from `start` for a worker that satisfies `isEnd`, and moves the primary of every
+   * partition on that path. Returns false if there is no path.
+   */
   #movePath(
     start: number,
     neighbours: (worker: number) => readonly Change[],

@@ -1,35 +1,37 @@
 /**
- * Which worker holds which replica, while a placement is being worked out: the slots of every partition, the
- * load of every worker, and the search for a place.
+ * Mutable assignment of replicas to workers while a placement is computed: the slots of each partition, the
+ * load of each worker, and the search for a worker to host a replica.
  *
- * A place is searched for in three ways, each only when the one before finds nothing: a worker that has room;
- * a chain that makes room (a full worker passes a replica of another partition on, perhaps over several
- * workers to one that has room: an augmenting path, so a place is found whenever there is one); the same with
- * the zones' limit lifted.
+ * The search tries three strategies in order:
+ *
+ * - A worker with spare capacity.
+ * - A chain of moves, in which a full worker passes on a replica of another partition, possibly through
+ *   several workers, to one with capacity. This is an augmenting path, so it finds a solution whenever one
+ *   exists.
+ * - Both of these without the zone limit.
  */
 import { assert } from '../assert.js';
 import type { Preference } from './hash-ring.js';
 
-/** A slot without a worker, and "nobody leaves". */
+/** Sentinel for "no worker": a vacant slot, or a move in which no worker leaves. */
 export const nobody = -1;
 
 export interface AssignmentLimits {
-  /** Up to this many replicas a worker is filled before others go beyond it. */
+  /** Workers below this number of replicas are filled before any worker exceeds it. */
   readonly loadTarget: number;
-  /** No worker is given more. */
+  /** Maximum number of replicas per worker. */
   readonly loadMax: number;
-  /** Replicas of one partition in one zone, as long as the zones have room. */
+  /** Maximum number of replicas of one partition per zone, as long as the zones have capacity. */
   readonly replicasPerZone: number;
 }
 
-/**
- * How far the zones bind in a search: for all that moves; for all but the replica in question; not at all.
- */
+/** Which moves of a chain must respect the zone limit: all, all but the replica being placed, or none. */
 type ZoneRule = 'strict' | 'first-free' | 'free';
 
 interface Search {
   /**
-   * For each worker: the worker that would pass a replica on to it, and which partition's; or not reached.
+   * For each worker, the worker that would pass a replica to it, or `notReached`. `partition` holds that
+   * replica's partition.
    */
   readonly from: Int32Array;
   readonly partition: Int32Array;
@@ -38,14 +40,14 @@ interface Search {
 const notReached = -2;
 
 export class ReplicaAssignment {
-  /** Per partition its slots, each with a worker or {@link nobody}. */
+  /** The slots of each partition, each holding a worker or {@link nobody}. */
   readonly slots: number[][];
   readonly #held: Set<number>[];
   readonly #zones: readonly number[];
   readonly #limits: AssignmentLimits;
-  /** Per partition all workers, the one that the ring would like best first. */
+  /** The hash ring's preference order of workers for each partition. */
   readonly #preference: readonly Preference[];
-  /** Workers from which a strict search found no room; valid until some load falls. */
+  /** Flags workers from which a strict search found no capacity. Valid until a load decreases. */
   readonly #exhausted: Uint8Array;
   #changeCount = 0;
 
@@ -66,7 +68,7 @@ export class ReplicaAssignment {
     });
   }
 
-  /** Replicas that were given a place so far; a chain counts each of its moves. */
+  /** Number of replica moves so far, counting every move of a chain. */
   get changeCount(): number {
     return this.#changeCount;
   }
@@ -75,12 +77,12 @@ export class ReplicaAssignment {
     return this.#heldBy(worker).size;
   }
 
-  /** The partitions that a worker holds a replica of, in a fixed order. */
+  /** Returns the partitions of which the worker has a replica, in a deterministic order. */
   held(worker: number): number[] {
     return [...this.#heldBy(worker)];
   }
 
-  /** Replicas of the partition in the worker's zone, without the one that leaves. */
+  /** Counts the partition's replicas in the worker's zone, excluding `leaving`. */
   inZoneOf(worker: number, partition: number, leaving: number): number {
     const zone = this.#zones[worker];
     let count = 0;
@@ -91,7 +93,7 @@ export class ReplicaAssignment {
   }
 
   /**
-   * Whether the worker may hold a replica of the partition once `leaving` has left it; says nothing of its
+   * Returns whether the worker may host a replica of the partition once `leaving` has left, ignoring its
    * load.
    */
   mayHold(worker: number, partition: number, leaving: number): boolean {
@@ -99,7 +101,7 @@ export class ReplicaAssignment {
     return this.inZoneOf(worker, partition, leaving) < this.#limits.replicasPerZone;
   }
 
-  /** Puts `to` into the slot of `from`; {@link nobody} as `from` is a free slot. */
+  /** Puts `to` into the slot of `from`. Pass {@link nobody} as `from` to fill a vacant slot. */
   replace(partition: number, from: number, to: number): void {
     const workers = this.#slotsOf(partition);
     const slot = workers.indexOf(from);
@@ -110,14 +112,14 @@ export class ReplicaAssignment {
     this.#changeCount += 1;
   }
 
-  /** To be called when loads have fallen: what was without a way out may have one now. */
+  /** Clears the cache of failed searches. Call it after loads have decreased. */
   forgetExhausted(): void {
     this.#exhausted.fill(0);
   }
 
   /**
-   * Moves the replica that `leaving` holds to a worker that has room, within the zones' limit; false if none
-   * has.
+   * Moves the replica of `leaving` to a worker with capacity, within the zone limit. Returns false if there
+   * is none.
    */
   placeDirectly(partition: number, leaving: number): boolean {
     const direct = this.#withRoom(partition, leaving);
@@ -126,14 +128,14 @@ export class ReplicaAssignment {
     return true;
   }
 
-  /** As {@link placeDirectly}, but a chain may make the room. */
+  /** Like {@link placeDirectly}, but may free up capacity with a chain of moves. */
   placeStrictly(partition: number, leaving: number): boolean {
     if (this.placeDirectly(partition, leaving)) return true;
     return this.#placeByChain(partition, leaving, 'strict');
   }
 
   /**
-   * Finds a place, beyond the zones' limit if it must; there always is one as long as the loads' limits allow
+   * Places a replica, exceeding the zone limit if necessary. This always succeeds if the load limits allow
    * it.
    */
   place(partition: number, leaving: number): void {
@@ -148,7 +150,7 @@ export class ReplicaAssignment {
     assert(placed, 'the load limit leaves room for every replica', { partition });
   }
 
-  /** The ring's first choice among the workers below the target, else among those below the limit. */
+  /** Returns the most preferred eligible worker below `loadTarget`, or failing that, below `loadMax`. */
   #withRoom(partition: number, leaving: number): number | undefined {
     let fallback: number | undefined;
     const order = this.#preferenceOf(partition);
@@ -162,8 +164,8 @@ export class ReplicaAssignment {
   }
 
   /**
-   * The zone with the fewest of the partition's replicas first, then workers below the target, then the
-   * ring's order.
+   * Selects a worker regardless of the zone limit. It prefers the zone with the fewest replicas of the
+   * partition, then workers below `loadTarget`, then the ring's order.
    */
   #withRoomInFullZone(partition: number, leaving: number): number | undefined {
     let best: number | undefined;
@@ -192,7 +194,7 @@ export class ReplicaAssignment {
       search.partition[worker] = partition;
       queue.push(worker);
     }
-    // The queue takes every worker at most once.
+    // Each worker is enqueued at most once.
     for (const worker of queue) {
       const end = this.#spread(worker, leaving, search, queue, rule !== 'free');
       if (end === undefined) continue;
@@ -203,9 +205,7 @@ export class ReplicaAssignment {
     return false;
   }
 
-  /**
-   * Reaches the workers that `worker` could pass something on to; returns the first of them that has room.
-   */
+  /** Visits the workers to which `worker` could pass a replica, and returns the first one with capacity. */
   #spread(
     worker: number,
     leaving: number,
@@ -234,7 +234,8 @@ export class ReplicaAssignment {
   }
 
   /**
-   * Two moves of one partition in one chain were each judged without the other, which zones do not forgive.
+   * Returns whether the chain already moves this partition. Two such moves would be checked independently,
+   * and together could violate the zone limit.
    */
   #isOnPath(worker: number, partition: number, search: Search): boolean {
     let at = worker;
@@ -245,7 +246,7 @@ export class ReplicaAssignment {
     return false;
   }
 
-  /** Carries the chain out from its end, so that no worker is ever above its limit. */
+  /** Applies the chain starting from its end, so that no worker ever exceeds its limit. */
   #passOn(end: number, leaving: number, search: Search): void {
     let to = end;
     for (;;) {

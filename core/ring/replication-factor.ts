@@ -1,22 +1,24 @@
 /**
- * How many workers are to hold each partition. A number that a person chose stands; without one it follows
- * the workers, since a cluster that was tried with one of them must not keep a single copy once there are
- * more.
+ * Determines the replication factor. A configured value always applies. Otherwise it grows with the number of
+ * workers, so that a cluster that started with one worker does not stay at a single replica.
  */
 
-/** With two copies nothing can be written while one worker is away; with one, its disk is all there is. */
+/**
+ * Lowest safe factor. With two replicas, writes stop if one worker is down. With one, a disk failure loses
+ * data.
+ */
 export const safeReplicationFactor = 3;
 
 export interface ReplicationFacts {
-  /** Null where nobody has chosen. */
+  /** The configured replication factor, or null if none is set. */
   chosen: number | null;
-  /** Workers that are there to stay. */
+  /** Number of workers that are not being removed. */
   workers: number;
-  /** What the ring asks for already; 0 without one. */
+  /** The ring's current replication factor, or 0 if there is no ring. */
   before: number;
 }
 
-/** Workers that go do not lower it: what has three copies keeps them. */
+/** Returns the desired replication factor. Removing workers never lowers the default. */
 export function replicationFactorOf({ chosen, workers, before }: ReplicationFacts): number {
   return chosen ?? Math.max(1, Math.min(safeReplicationFactor, Math.max(workers, before)));
 }

@@ -1,6 +1,6 @@
 /**
- * The ring record as JSON text: what ring stores keep. Everything is checked when it is read back, since the
- * text may come from a corrupt file or an editor; what does not pass is an error, never an absent record.
+ * JSON encoding of the ring, as persisted by ring stores. Parsing validates everything, because the text may
+ * be corrupt or edited by hand. Invalid text is an error, and is never treated as a missing ring.
  */
 import type {
   Identity,
@@ -13,7 +13,7 @@ import type {
 import { epochsMax } from './epoch-values.js';
 import { newestFormat, obsoleteFormatMessage, oldestFormat } from './data-format.js';
 
-/** Says where in the document, and what was expected there. */
+/** An invalid persisted ring. The message states the location and what was expected. */
 export class RingJsonError extends Error {
   override readonly name = 'RingJsonError';
 }
@@ -32,7 +32,7 @@ export function ringDocument(record: RingRecord): RingRecord {
   return { ...record, formatVersion: record.formatVersion + documentFormatOffset };
 }
 
-/** One partition per line, so that a person can read it and a diff shows what changed. */
+/** Serializes the ring with one partition per line, which keeps it readable and its diffs small. */
 export function formatRing(record: RingRecord): string {
   const { partitions, ...head } = ringDocument(record);
   const lines = partitions.map((partition) => `  ${JSON.stringify(partition)}`);
@@ -40,7 +40,7 @@ export function formatRing(record: RingRecord): string {
   return `${open},\n "partitions": [\n${lines.join(',\n')}\n ]\n}`;
 }
 
-/** Throws RingJsonError. */
+/** Parses and validates a persisted ring. @throws RingJsonError */
 export function parseRing(text: string): RingRecord {
   let document: unknown;
   try {
@@ -51,7 +51,7 @@ export function parseRing(text: string): RingRecord {
   return ringOf(document);
 }
 
-/** Checks a value that came out of JSON. Throws RingJsonError. */
+/** Validates a parsed JSON value as a ring. @throws RingJsonError */
 export function ringOf(document: unknown): RingRecord {
   const formatVersion = dataFormatOf(document);
   const fields = fieldsOf(document, 'ring', [
@@ -108,7 +108,7 @@ function fieldsOf(value: unknown, place: string, names: readonly string[]): Reco
   require(typeof value === 'object' && value !== null && !Array.isArray(value), `${place} is not an object`);
   const fields = value as Record<string, unknown>;
   for (const name of names) require(Object.hasOwn(fields, name), `${place} lacks ${name}`);
-  // A field that this program does not know would be lost when it writes the document again.
+  // Reject unknown fields, because they would be lost when this process writes the ring again.
   for (const name of Object.keys(fields)) require(names.includes(name), `${place} has an unknown ${name}`);
   return fields;
 }
@@ -196,13 +196,13 @@ function partitionOf(value: unknown, place: string): PartitionRecord {
     voters: listOf(fields.voters, `${place}.voters`, replicasMax, identityOf),
     learners: listOf(fields.learners, `${place}.learners`, replicasMax, identityOf),
   };
-  // A worker whose disk is gone is a learner with its new store while the old one still stands as a voter.
+  // A worker that lost its disk can be a learner with its new store while the old store is still a voter.
   const stores = [...record.voters, ...record.learners].map(({ id, storeId }) => `${id} ${storeId}`);
   const ids = record.voters.map(({ id }) => id);
   const once = new Set(stores).size === stores.length && new Set(ids).size === ids.length;
   require(once, `${place} names a worker twice`);
   require(record.attempt >= record.epoch, `${place}.attempt is below its epoch`);
-  // Epoch 0 is the wish of the first ring, no configuration: it has no primary yet.
+  // Epoch 0 only lists the intended voters. It is not a configuration and has no primary yet.
   const { primary, voters, epoch } = record;
   const leads = voters.some(({ id, storeId }) => id === primary.id && storeId === primary.storeId);
   require(epoch === 0 || leads, `${place}.primary is not among its voters`);

@@ -4,7 +4,7 @@
  */
 import type { StoreId, WorkerId } from './ring-record.js';
 
-/** The newest run of a store, and the durable position of its log that was heard last. */
+/** The latest boot of a local store, and the last durable log position reported for it. */
 export interface KnownStore {
   id: WorkerId;
   storeId: StoreId;
@@ -14,22 +14,26 @@ export interface KnownStore {
 }
 
 export interface RingNotes {
-  /** New with each ring that is made or rebuilt, and in each new home. */
+  /**
+   * The cluster incarnation. It changes when the ring is created or recovered, or moves to a new deployment.
+   */
   life: string;
-  /** What was synced in no later epoch is from an earlier cluster; 0 where the ring was rebuilt. */
+  /** Replicas synced at or below this epoch are from an earlier cluster. 0 if the ring was recovered. */
   epochsAbove: number;
-  /** Places that this document has had, the present one last. */
+  /** IDs of the deployments in which this ring has been stored, ending with the current one. */
   homes: string[];
   stores: KnownStore[];
-  /** Partitions that began anew: what is missing since may come back with a disk that was away. */
+  /**
+   * Partitions reinitialized after a confirmed data loss. A disk that was down may still have the lost data.
+   */
   losses?: AcceptedLoss[];
 }
 
 export interface AcceptedLoss {
   partition: number;
-  /** By which it was accepted. */
+  /** The token that confirmed the loss. */
   code: string;
-  /** No replica was synced in a later one before. */
+  /** Upper bound of the epochs in which any replica was synced before the loss. */
   epoch: number;
 }
 
@@ -37,7 +41,7 @@ const storesMax = 4_096;
 const homesMax = 64;
 export const lossesMax = 4_096;
 
-/** Null for anything that is not whole: it is as if there were none. */
+/** Validates parsed ring metadata. Returns null if any part is invalid, which is treated as no metadata. */
 export function ringNotesOf(value: unknown): RingNotes | null {
   if (typeof value !== 'object' || value === null) return null;
   const { life, epochsAbove, homes, stores, losses = [] } = value as Record<string, unknown>;

@@ -1,17 +1,19 @@
 /**
- * The ring record: the one document whose compare-and-swap makes a configuration true.
+ * The ring configuration. A partition's configuration takes effect only through a compare-and-swap on this
+ * record.
  *
- * It holds only configurations that were activated. `epochCounter` and each partition's `attempt` are the
- * allocations that go before; `members` says where to find a worker and nothing about its disk. The
- * identities that count (store id, boot count) stand in each partition's own record, filled from the reports
- * of its own sync.
+ * It contains only activated configurations. `epochCounter` and each partition's `attempt` record the epoch
+ * allocations that precede activation. `members` holds worker addresses and nothing about their disks. The
+ * identities that matter for safety (store ID, boot count) are in each partition's own record, taken from the
+ * reports of its own sync.
  */
 import { releaseOfFormat } from './data-format.js';
 
 export type WorkerId = string;
-/** Random, written when a worker's database is created, in both of its files; hexadecimal. */
+/** Random hexadecimal ID of a local store, written to both database files when they are created. */
 export type StoreId = string;
 
+/** Identifies a replica's owner: a worker together with its local store. */
 export interface Identity {
   id: WorkerId;
   storeId: StoreId;
@@ -24,7 +26,7 @@ export interface PrimaryIdentity extends Identity {
 
 export interface PartitionRecord {
   epoch: number;
-  /** The newest epoch allocated for this partition; equals `epoch` when nothing is under way. */
+  /** The latest epoch allocated for this partition. It equals `epoch` unless a reconfiguration is pending. */
   attempt: number;
   primary: PrimaryIdentity;
   voters: Identity[];
@@ -35,9 +37,9 @@ export type MemberState = 'active' | 'draining';
 
 export interface Member {
   host: string;
-  /** TCP port of the peer stream. */
+  /** TCP port for peer connections. */
   peerPort: number;
-  /** TCP port of the REST interface. */
+  /** TCP port of the HTTP API. */
   clientPort: number;
   zone: string;
   state: MemberState;
@@ -47,7 +49,7 @@ export interface RingRecord {
   /** The data format (`data-format.ts`). It only increases, and only when every member supports it. */
   formatVersion: number;
   clusterId: string;
-  /** Grows by one with every change of the document. */
+  /** Incremented with every change of the ring. */
   version: number;
   epochCounter: number;
   partitionCount: number;
@@ -57,8 +59,8 @@ export interface RingRecord {
 }
 
 /**
- * A person accepted that most of its disks are lost: it has no configuration, and begins anew with what its
- * voters hold, all of them.
+ * Returns whether an administrator has confirmed the loss of a majority of the partition's disks. The
+ * partition then has no configuration, and is reinitialized from the data of all its listed voters.
  */
 export function isLossAccepted({ epoch, primary }: PartitionRecord): boolean {
   return epoch === 0 && primary.storeId !== '';
@@ -69,17 +71,17 @@ export function rollbackTo({ formatVersion }: RingRecord): string {
   return releaseOfFormat(formatVersion);
 }
 
-/** Votes that commit an entry: floor(n/2)+1 of n voters, the primary among them. */
+/** Returns the number of votes that commit an entry: floor(n/2) + 1 of n voters, including the primary. */
 export function commitQuorum(voterCount: number): number {
   return Math.floor(voterCount / 2) + 1;
 }
 
-/** Promises that meet every commit quorum: n - commitQuorum + 1. */
+/** Returns the number of promises that intersects every commit quorum: n - `commitQuorum(n)` + 1. */
 export function fenceQuorum(voterCount: number): number {
   return voterCount - commitQuorum(voterCount) + 1;
 }
 
-/** One text for one store of one worker. */
+/** Returns a string key that identifies one local store of one worker. */
 export function storeKey({ id, storeId }: Identity): string {
   return `${id} ${storeId}`;
 }
@@ -88,7 +90,7 @@ export function sameIdentity(a: Identity, b: Identity): boolean {
   return a.id === b.id && a.storeId === b.storeId;
 }
 
-/** The record gives this store a part in some partition. */
+/** Returns whether the store is a voter or learner of any partition. */
 export function isNamedIn({ partitions }: RingRecord, store: Identity): boolean {
   return partitions.some(
     ({ voters, learners }) => hasIdentity(voters, store) || hasIdentity(learners, store),

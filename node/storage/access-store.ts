@@ -1,6 +1,6 @@
 /**
- * The document of who may do what, in a file beside the store: `access.json`. It is there as a whole or not
- * at all, and a damaged one counts as none, so that nobody is let in by half of it.
+ * Persists the access policy in `access.json`, in the data directory. The file is replaced atomically, and a
+ * corrupt one is treated as missing, so that a partial policy never grants access.
  */
 import { createHash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
@@ -16,11 +16,11 @@ const fileName = 'access.json';
 
 export class AccessStore implements AccessKeeper {
   readonly found: AccessCopy | null;
-  /** Documents that cannot be used, the one on the disk among them. */
+  /** Number of policies rejected as invalid, including the one found on disk. */
   refused = 0;
   /** Why the most recent document was rejected; '' if it was accepted. */
   problem = '';
-  /** Told of what holds from now on. */
+  /** Called with each policy that takes effect. */
   adopt: (copy: AccessCopy) => void = () => undefined;
   private written: Promise<void> = Promise.resolve();
 
@@ -31,7 +31,10 @@ export class AccessStore implements AccessKeeper {
     this.found = this.read();
   }
 
-  /** In the order of the calls. A disk that takes nothing does not keep a right from being taken away. */
+  /**
+   * Validates and persists a policy, in call order. A failed write still counts as success, so that a full or
+   * faulty disk cannot block a revocation.
+   */
   keep(copy: AccessCopy, done: (isGood: boolean) => void): void {
     const fault = faultOf(copy);
     this.problem = fault === '' ? '' : `version ${copy.version} of the access policy: ${fault}`;
@@ -45,7 +48,7 @@ export class AccessStore implements AccessKeeper {
         const reason = error instanceof Error ? error.message : String(error);
         this.logger.warn('who may do what is not kept on the disk', { version: copy.version, reason });
       })
-      // What goes wrong there is no matter of the disk.
+      // Call `done` outside the promise chain, so that its errors are not mistaken for disk errors.
       .then(() => queueMicrotask(() => done(fault === '')));
   }
 
@@ -82,7 +85,7 @@ export class AccessStore implements AccessKeeper {
   }
 }
 
-/** Why it cannot be used; '' if it can. */
+/** Returns why the policy is invalid, or '' if it is valid. */
 function faultOf({ hash, body }: AccessCopy): string {
   if (createHash('sha256').update(body).digest('hex') !== hash) return 'it is damaged';
   try {

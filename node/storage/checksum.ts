@@ -1,7 +1,4 @@
-/**
- * CRC-32 as zlib computes it, in the two shapes that storage needs: over bytes, and over the fields of a
- * small row.
- */
+/** CRC-32 checksums (zlib) over raw bytes and over the fields of a small row. */
 import { crc32 } from 'node:zlib';
 
 export function checksum(bytes: Uint8Array): number {
@@ -9,13 +6,14 @@ export function checksum(bytes: Uint8Array): number {
 }
 
 /**
- * Goes on from `start`. zlib takes an empty buffer without memory for a wish to begin anew, hence the test.
+ * Continues a checksum from `start`. Empty input is special-cased, because zlib treats a buffer without
+ * backing memory as a request for the initial value.
  */
 export function checksumOn(bytes: Uint8Array, start: number): number {
   return bytes.length === 0 ? start : crc32(bytes, start);
 }
 
-/** Over plain fields in a fixed order, then over bytes. Not for hot paths. */
+/** Returns the checksum of `fields` in order, followed by `bytes`. Too slow for hot paths. */
 export function fieldsChecksum(fields: readonly (string | number)[], bytes?: Uint8Array | null): number {
   const start = crc32(JSON.stringify(fields));
   return bytes === undefined || bytes === null ? start : checksumOn(bytes, start);

@@ -1,6 +1,6 @@
 /**
- * A file that is there to be deleted: a start writes a little before the worker can say that its disk is
- * full, and whoever filled it has left nothing.
+ * A ballast file that is deleted to let a worker start on a completely full disk. Startup has to write a
+ * little before the worker can report that its disk is full.
  */
 import { randomBytes } from 'node:crypto';
 import { existsSync, rmSync, statfsSync } from 'node:fs';
@@ -8,14 +8,18 @@ import { open, rename, rm } from 'node:fs/promises';
 import path from 'node:path';
 
 const reserveBytes = 8 * 1024 * 1024;
-/** With less than that free it is given up for a start, and with so many times its size it is made again. */
+/**
+ * The reserve is deleted at startup if less than this is free, and recreated at `timesFree` times its size.
+ */
 const neededBytes = reserveBytes;
 const timesFree = 16;
 
 const fileIn = (folder: string) => path.join(folder, 'reserve');
 const unfinishedIn = (folder: string) => path.join(folder, 'reserve.new');
 
-/** Before the store is opened. Answers whether there was need of it. */
+/**
+ * Deletes the reserve if the disk is nearly full, and returns whether it did. Call before opening the store.
+ */
 export function useReserve(folder: string): boolean {
   const found = [fileIn(folder), unfinishedIn(folder)].filter((file) => existsSync(file));
   if (found.length === 0) return false;
@@ -25,7 +29,7 @@ export function useReserve(folder: string): boolean {
   return true;
 }
 
-/** Keeps the reserve of a store that is open; to be called now and then, with the room on its disk. */
+/** Recreates the reserve of an open store. Call `keep` periodically with the disk's free space. */
 export class DiskReserve {
   private isMaking = false;
 
@@ -34,13 +38,13 @@ export class DiskReserve {
   keep(freeBytes: number): void {
     if (this.isMaking || freeBytes < timesFree * reserveBytes || existsSync(fileIn(this.folder))) return;
     this.isMaking = true;
-    // Another look comes soon: what is wrong with the disk others tell.
+    // Ignore failures: the next check retries, and other writes report disk errors.
     void this.make()
       .catch(() => undefined)
       .finally(() => (this.isMaking = false));
   }
 
-  /** Of bytes that no file system can leave out. */
+  /** Writes random bytes, so that the file system cannot compress the file or store it sparsely. */
   private async make(): Promise<void> {
     const unfinished = unfinishedIn(this.folder);
     try {

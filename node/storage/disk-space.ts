@@ -1,7 +1,7 @@
 /**
- * Looks how much room the disk under a folder has, several times a second while anything is written: what
- * fills it may be somebody else. And what lies beside the store, since that could make room. The process may
- * end without waiting for it.
+ * Polls the free space of the data directory's disk, several times per second while the worker is writing,
+ * because another process may be filling it. It also lists quarantined stores, which could be deleted to free
+ * space. The timer does not keep the process alive.
  */
 import { statfs } from 'node:fs/promises';
 import type { DiskSpace, SpaceInFiles } from '../../core/replication/state/disk-pressure.js';
@@ -17,15 +17,15 @@ export function watchDiskSpace(
   measured: (space: Omit<DiskSpace, keyof SpaceInFiles>) => void,
 ): void {
   const look = async () => {
-    // First: room that files leave behind is never seen before they are gone from the list.
+    // List first, so that space freed by deleting a store is never reported while that store is still listed.
     const putAside = await findPutAside(folder);
     const { bavail, blocks, bsize } = await statfs(folder);
     return { freeBytes: bavail * bsize, totalBytes: blocks * bsize, putAside };
   };
   const measure = async () => {
-    // A folder that cannot be asked is in worse trouble, which its own writes will tell of.
+    // Ignore errors: if the directory is inaccessible, the store's own writes will report it.
     const found = await look().catch(() => null);
-    // Asked before the measurement is told, which is an event as well.
+    // Call `isIdle` before reporting, because the report itself counts as activity.
     setTimeout(() => void measure(), isIdle() ? msToAlignedTime(idleMs) : everyMs).unref();
     if (found !== null) measured(found);
   };

@@ -1,8 +1,8 @@
 /**
- * Entries on their way to the table's thread, or from the log's reading thread: one buffer for a whole batch,
- * handed over instead of copied by the runtime, which would clone the network frame behind every entry.
+ * Packs entries for the table thread, or from the log reader thread. A whole batch goes into one transferable
+ * buffer, because structured cloning would copy the entire network frame behind every entry.
  *
- *   of each group: partition u16 | epoch f64 | entry count u32 | of each entry: byte count u32, bytes
+ *   per group: partition u16 | epoch f64 | entry count u32 | per entry: byte count u32, bytes
  */
 import type { Entry } from '../../core/protocol/entry.js';
 
@@ -39,7 +39,7 @@ export function packGroups(groups: readonly ReadonlyGroup[]): ArrayBuffer {
   return packed.buffer;
 }
 
-/** The entries share the buffer's memory. */
+/** Decodes the output of {@link packGroups}. The entries are views into `buffer`. */
 export function unpackGroups(buffer: ArrayBuffer): EntryGroup[] {
   const view = new DataView(buffer);
   const groups: EntryGroup[] = [];
@@ -50,7 +50,7 @@ export function unpackGroups(buffer: ArrayBuffer): EntryGroup[] {
     for (let index = 0; index < count; index += 1) {
       const length = view.getUint32(at);
       const bytes = new Uint8Array(buffer, at + 4, length);
-      // Epoch and seq stand in the entry's own header.
+      // Epoch and seq are read from the entry's own header.
       group.entries.push({ epoch: view.getFloat64(at + 8), seq: view.getFloat64(at + 16), bytes });
       at += 4 + length;
     }
@@ -59,7 +59,7 @@ export function unpackGroups(buffer: ArrayBuffer): EntryGroup[] {
   return groups;
 }
 
-/** Entries of one partition, without a header. */
+/** Packs the entries of one partition as a single group, whose partition and epoch are unused. */
 export function packEntries(entries: Entry[]): ArrayBuffer {
   return packGroups([{ partition: 0, epoch: 0, entries }]);
 }

@@ -1,20 +1,20 @@
 /**
- * Files that another process has locked, as a `sqlite3` shell does while it writes: the worker waits, and
- * says who is in the way as far as the system tells. Only Linux does.
+ * Identifies other processes that have locked a database file, such as a writing `sqlite3` shell, so that the
+ * worker can log them while it waits. This works only on Linux.
  */
 import { readFileSync, statSync } from 'node:fs';
 import path from 'node:path';
 
-/** How long a connection waits for another process before it says that the file is locked. */
+/** SQLite busy timeout: how long a connection waits for another process before it reports a locked file. */
 export const lockWaitMs = 500;
 const retellMs = 10_000;
 
-/** Type, pid and inode of a line such as `1: POSIX  ADVISORY  WRITE 4711 08:01:393229 120 120`. */
+/** Captures type, PID and inode from a line such as `1: POSIX  ADVISORY  WRITE 4711 08:01:393229 120 120`. */
 const lockLine = /^\d+: \S+ +\S+ +(READ|WRITE) +(\d+) \S+:(\d+) /gm;
 
 /**
- * Other processes that have locks on a database file or on what SQLite keeps beside it; those that write if
- * any does. '' if nobody can tell.
+ * Describes the other processes that hold locks on a database file or its `-wal` and `-shm` files. If any
+ * holds a write lock, only those are listed. Returns '' if there are none or they cannot be determined.
  */
 export function lockHolders(file: string): string {
   try {
@@ -36,17 +36,17 @@ function nameOf(pid: string): string {
   return readFileSync(`/proc/${pid}/comm`, 'utf8').trim();
 }
 
-/** `read`: it is written all the same, and its write-ahead log grows for as long as somebody reads. */
+/** Why another process holds a file. With `read`, writes still succeed, but the WAL grows meanwhile. */
 export type HeldFor = 'written' | 'read';
 
 export interface HeldFile {
   file: string;
   heldFor: HeldFor;
-  /** Names and numbers of processes; '' if the system does not tell. */
+  /** Process names and PIDs, or '' if unknown. */
   heldBy: string;
 }
 
-/** Tells of a file that another process holds now and then, not at each try. */
+/** Reports files that another process has locked, at most once per `retellMs` for each file. */
 export class LockNotes {
   private readonly toldAt = new Map<string, number>();
 
@@ -56,7 +56,7 @@ export class LockNotes {
     const now = performance.now();
     if (now - (this.toldAt.get(file) ?? -Infinity) < retellMs) return;
     const heldBy = lockHolders(file);
-    // It may be this process that reads.
+    // The reader may be this process.
     if (heldFor === 'read' && heldBy === '') return;
     this.toldAt.set(file, now);
     this.tell({ file: path.basename(file), heldFor, heldBy });

@@ -1,8 +1,10 @@
 /**
- * The port `Log`: gathers what one turn of the event loop submits, and commits batch after batch, one at a
- * time, each in one transaction. What a batch means is worked out here, in memory; its rows are written here
- * too while the disk is quick, else on a thread (`commit-strategy.ts`), and meanwhile the next batch gathers.
- * Nothing waits for a timer, except notes, which nobody waits for.
+ * SQLite implementation of the `Log` port, with group commit. It collects the commands submitted in one event
+ * loop iteration, and commits one batch at a time, each in one transaction.
+ *
+ * A batch is evaluated in memory on the main thread. Its rows are also written there while the disk is fast,
+ * and otherwise on the writer thread (see `commit-strategy.ts`) while the next batch accumulates. Only `note`
+ * commands, which no caller waits for, are delayed by a timer.
  */
 import { performance } from 'node:perf_hooks';
 import { assert } from '../../core/assert.js';
@@ -34,30 +36,28 @@ import { TableFile } from './table/table-file.js';
 export interface LogStoreOptions {
   paths: StorePaths;
   clusterId: string;
-  /** Of the worker that opens it. */
+  /** The boot of the worker that opens the store. */
   run?: BeginningRun;
   limits: Limits;
   measured: StorageMeasurements;
-  /** Another process is in the way. */
+  /** Called when another process has locked the file. */
   onHeld: (file: string, heldFor: HeldFor) => void;
-  /** Called once; nothing is answered after it, and the process must end. */
+  /** Called once on a fatal error. No further callbacks follow, and the process must exit. */
   onFailure: (error: Error) => void;
-  /** Runs a function once, when what this turn of the event loop has to send has been sent. */
+  /** Schedules `run` once, after the messages of this event loop iteration have been sent. */
   afterTurn: (run: () => void) => void;
-  /** Size that the write-ahead log is kept near. */
+  /** Target size of the WAL, in bytes. */
   walBytes: number;
-  /** Where batches are written. */
+  /** Decides on which thread batches are written. */
   commitStrategy?: Pick<CommitStrategy, 'commitsHere' | 'took'>;
 }
 
-/**
- * What may wait for the disk, in all. Callers bound what they hand out; beyond this the process is of no use.
- */
+/** Maximum number of bytes waiting for the disk. Callers apply backpressure, so exceeding it is fatal. */
 const queuedBytesMax = 1024 * 1024 * 1024;
 const noteDelayMs = 100;
-/** Entries looked up for one read. */
+/** Maximum number of entries located for one read. */
 const readEntriesMax = 4_096;
-/** Of this thread. */
+/** Measures durations on the main thread. */
 const clock = new ThreadClock();
 
 export class LogStore implements Log {
@@ -67,9 +67,9 @@ export class LogStore implements Log {
   private readonly batches = new LogBatches();
   private readonly checkpoints: LogCheckpoints;
   private readonly commitStrategy;
-  /** Transactions that this thread has written itself. */
+  /** Number of transactions written on the main thread. */
   commitsHere = 0;
-  /** What the writing thread is at. */
+  /** The writer thread's current job, or null if it is idle. */
   private busy: { batch: LogBatch; results: LogResult[] } | 'checkpoint' | null = null;
   private turnPlanned = false;
   private noteTimer: NodeJS.Timeout | null = null;
@@ -83,7 +83,7 @@ export class LogStore implements Log {
     private readonly options: LogStoreOptions,
   ) {
     const { paths, walBytes, commitStrategy = new CommitStrategy() } = options;
-    // This thread does not wait for other processes: the writing thread does.
+    // The main thread must never block on another process's lock. The writer thread waits instead.
     file.database.pragma('busy_timeout = 0');
     this.commitStrategy = commitStrategy;
     this.checkpoints = new LogCheckpoints(walBytes, () => this.reader.post({ type: 'checkpoint' }));
@@ -94,8 +94,10 @@ export class LogStore implements Log {
   }
 
   /**
-   * Recovers the store and answers with what it holds; this takes as long as it takes, and nothing else runs
-   * meanwhile. @throws StoreLostData, ForeignStore, StorageFailure; failures after that go to `onFailure`.
+   * Opens and recovers the store, and returns its contents. This is synchronous and blocks the event loop
+   * until it is done.
+   *
+   * @throws StoreLostData, ForeignStore, StorageFailure. Later failures are passed to `onFailure`.
    */
   static open(options: LogStoreOptions): { log: LogStore; recovered: RecoveredStore } {
     const { paths, clusterId, limits, run } = options;
@@ -119,25 +121,28 @@ export class LogStore implements Log {
     return this.file.position;
   }
 
-  /** Transactions made by this run, each with one fsync. */
+  /** Number of transactions committed since the store was opened, each with one fsync. */
   get commitCount(): number {
     return this.file.commitCount;
   }
 
-  /** Bytes handed in that are not durable yet. */
+  /** Number of submitted bytes that are not durable yet. */
   get queuedBytes(): number {
     const underWay = this.busy === null || this.busy === 'checkpoint' ? 0 : this.busy.batch.bytes;
     return this.batches.bytes + underWay;
   }
 
-  /** Inside the file: for new entries, and of entries that somebody may still need. */
+  /**
+   * Space inside the file that is free for new entries, and that is used by entries which may still be
+   * needed.
+   */
   get fileSpace(): { emptyBytes: number; keptBytes: number } {
     const { freeSlots, keptSlots } = this.file;
     return { emptyBytes: freeSlots * blockBytes, keptBytes: keptSlots * blockBytes };
   }
 
   submit(commands: LogCommand[], done: (results: LogResult[]) => void): void {
-    // Nobody hears of it any more: as if the process had ended before.
+    // Drop the commands without a callback, as if the process had already exited.
     if (this.closing || this.failed) return;
     this.batches.add(commands, done);
     if (commands.some(({ type }) => type !== 'note')) this.planTurn();
@@ -156,7 +161,7 @@ export class LogStore implements Log {
       this.reads.set(id, done);
       this.reader.post({ type: 'read', id, partition, fromSeq, places, bytesMax });
     };
-    // Not past what was handed in before it.
+    // Order the read after all commands that were submitted before it.
     this.batches.addRead(ask);
     this.planTurn();
   }
@@ -170,7 +175,7 @@ export class LogStore implements Log {
     });
   }
 
-  /** What has gathered waits for the disk alone from now on. */
+  /** Marks all accumulated commands as ready, so that they wait only for the disk. */
   private flush(): void {
     if (this.noteTimer !== null) clearTimeout(this.noteTimer);
     this.noteTimer = null;
@@ -194,7 +199,7 @@ export class LogStore implements Log {
     }
   }
 
-  /** Here, or left to the thread. */
+  /** Commits a batch on the main thread, or passes it to the writer thread. */
   private commit(batch: LogBatch): void {
     const written = this.attempt(() => {
       const { results, rows } = this.file.stage(batch.commands);
@@ -210,7 +215,9 @@ export class LogStore implements Log {
     this.settle(batch, results, outcome, ms);
   }
 
-  /** Null if another process has the file: the thread waits for it. */
+  /**
+   * Writes on the main thread. Returns null if the file is locked, so that the writer thread waits instead.
+   */
   private writeHere(results: LogResult[], rows: LogRows) {
     const startedAt = clock.now();
     try {
@@ -232,7 +239,9 @@ export class LogStore implements Log {
     }
   }
 
-  /** `ms` is what the disk took; null if there was nothing to write. */
+  /**
+   * Completes a batch and calls its callbacks. `ms` is the disk time, or null if nothing had to be written.
+   */
   private settle(
     batch: LogBatch,
     results: LogResult[],
@@ -244,7 +253,7 @@ export class LogStore implements Log {
     if (outcome === 'locked') this.options.onHeld(this.options.paths.log, 'written');
     if (ms !== null) {
       const { commitSeconds, commitEntries } = this.options.measured;
-      // Without room nothing is synced, which is quick on any disk.
+      // Ignore failed commits: they sync nothing, so they are fast on any disk.
       if (holds) this.commitStrategy.took(ms, performance.now(), batch);
       commitSeconds.record(ms / 1_000);
       commitEntries.record(entryCount(batch.commands));
@@ -273,7 +282,7 @@ export class LogStore implements Log {
       assert(busy !== null && busy !== 'checkpoint', 'what was written was staged');
       this.settle(busy.batch, busy.results, reply.outcome, reply.ms);
     }
-    // A commit made here must not hold up what has just been answered; one made elsewhere can begin.
+    // An inline commit must not delay the responses just produced, but a threaded one can start now.
     if (this.commitStrategy.commitsHere(noBatch)) this.planTurn();
     else this.goOn();
   }
@@ -297,9 +306,10 @@ export class LogStore implements Log {
   }
 
   /**
-   * Commits what was handed in and lets go of the file. Marks the end of the run as clean, unless `cleanly`
-   * is false: the next start then makes everything durable first. Rejects with StorageFailure if that could
-   * not be written.
+   * Commits all submitted commands and closes the file.
+   *
+   * @param cleanly - Whether to record a clean shutdown. If false, the next start first syncs everything.
+   * @throws StorageFailure if the final writes fail.
    */
   async close(cleanly = true): Promise<void> {
     this.closing = true;
@@ -315,7 +325,7 @@ export class LogStore implements Log {
     }
   }
 
-  /** All that waits is committed, and the threads have let go of the file. */
+  /** Waits until all pending commands are committed and the threads have closed the file. */
   private async drain(): Promise<void> {
     try {
       if (this.failed) return;

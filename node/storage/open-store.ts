@@ -1,6 +1,6 @@
 /**
- * Opens a worker's store: takes the folder, recovers the two files, starts their threads. The only door to
- * this folder for the program.
+ * Opens a worker's local store: locks the data directory, recovers the log and table files, and starts their
+ * threads. This is the worker's only entry point to the store.
  */
 import path from 'node:path';
 import type { Limits } from '../../core/limits.js';
@@ -22,67 +22,71 @@ import { walBytesOn } from './wal-size.js';
 
 export interface OpenStoreOptions {
   clusterId: string;
-  /** Random hexadecimal; becomes the store's id if the folder holds none yet. */
+  /** Random hexadecimal ID for the store, used only if the directory has no store yet. */
   newStoreId: string;
-  /** The worker that opens the store, and its run. Without it, anybody's store is opened. */
+  /** The worker that opens the store, and its boot. If omitted, a store with any owner is accepted. */
   run?: BeginningRun;
   limits: Limits;
   /**
-   * A file cannot be written or read any more. Called at most once; nothing is answered after it. The process
-   * must end: its next start makes durable what there is before it answers.
+   * Called at most once, when a file can no longer be read or written. No further callbacks follow. The
+   * process must exit, and its next start syncs the files before it responds to anything.
    */
   onFailure: (error: Error) => void;
-  /** Another process is in the way; told again every ten seconds. */
+  /** Called when another process has locked a file, and again every ten seconds while that lasts. */
   onHeld?: (held: HeldFile) => void;
   /**
-   * Corruption found by the scrub in the rows of a partition; null if it is in the table file's own
-   * structure.
+   * Called when the scrub finds corrupt rows in a partition, or with null if the file's structure is corrupt.
    */
   onCorruption: (partition: number | null) => void;
-  /** Runs a function once at the end of this turn of the event loop; at the end of this task if left out. */
+  /** Schedules `run` once, at the end of this event loop iteration. Defaults to `queueMicrotask`. */
   endOfTurn?: (run: () => void) => void;
-  /** The same, for what may take a moment: when all else of this turn is done. */
+  /** Like `endOfTurn`, but for slow work that must run after everything else. Defaults to `endOfTurn`. */
   afterTurn?: (run: () => void) => void;
-  /** Rows of the table proved in a second, in the background; 0 for none, by its size if left out. */
+  /**
+   * Rows per second that the background scrub verifies. 0 disables it. The default depends on the table size.
+   */
   scrubRowsPerSecond?: number;
-  /** How long room in the table has been empty before the disk gets it back; a minute if left out. */
+  /** How long space in the table must be unused before it is returned to the disk. Defaults to one minute. */
   emptyForMs?: number;
-  /** Size that the log's write-ahead log is kept near; by the size of the disk if left out. */
+  /** Target size of the log's WAL. The default depends on the size of the disk. */
   walBytes?: number;
-  /** Where the log's transactions are written; by what the disk takes if left out. */
+  /** Decides on which thread the log is written. The default adapts to the disk's latency. */
   commitStrategy?: LogStoreOptions['commitStrategy'];
 }
 
+/** An open local store. */
 export interface Store {
   recovered: RecoveredStore;
   log: LogStore;
   table: TableStore;
   measured: StorageMeasurements;
-  /** Of its files. */
+  /** Paths of the log and table files. */
   paths: StorePaths;
-  /** Inside its files. */
+  /** Returns the free and used space inside the files. */
   space: () => SpaceInFiles;
   /**
-   * Writes what was handed in, marks the end as clean and frees the folder. Rejects with StorageFailure if
-   * something could not be written (a full disk): the folder is free all the same, and the next start is that
-   * of an unclean end. Asked for again it answers the same.
+   * Writes all submitted data, records a clean shutdown and unlocks the directory. Repeated calls return the
+   * same promise.
+   *
+   * @throws StorageFailure if a write fails, for example on a full disk. The directory is still unlocked, and
+   *   the next start recovers as after a crash.
    */
   close(): Promise<void>;
 }
 
-/** Of what a write-ahead log may keep: the log's grows to several times this while a checkpoint is behind. */
+/** Target size of the log's WAL as a share of its limit. It grows several times larger if checkpoints lag. */
 const walShareWanted = 1 / 4;
-/** After a try to open files that another process has locked. */
+/** Delay between attempts to open files that another process has locked. */
 const lockedRestMs = 500;
 
 /**
- * Waits for as long as another process has locked one of the files.
+ * Opens the local store in `folder`, and creates it if necessary. Waits for as long as another process has
+ * locked one of the database files.
  *
- * @throws StoreLocked if another process has the folder
- * @throws StoreLostData if the files hold less than they should: call `putStoreAside`, then open again with a
- * new id
- * @throws ForeignStore if the files are of another cluster, another worker or an unsupported release
- * @throws StorageFailure if they cannot be read or made durable: the worker stays down
+ * @throws StoreLocked if another process has locked the directory.
+ * @throws StoreLostData if the files have lost data. Call `putStoreAside`, then open again with a new ID.
+ * @throws ForeignStore if the files belong to another cluster, another worker or an unsupported release.
+ * @throws StorageFailure if the files cannot be read or synced. The worker must not start.
  */
 export async function openStore(folder: string, options: OpenStoreOptions): Promise<Store> {
   const notes = new LockNotes((held) => options.onHeld?.(held));
@@ -91,7 +95,7 @@ export async function openStore(folder: string, options: OpenStoreOptions): Prom
       return await openOnce(folder, options, notes.found);
     } catch (error) {
       if (!(error instanceof FileLocked)) throw error;
-      // Which of the two it was, the system tells.
+      // Ask the operating system which of the two files is locked.
       const files = ['log.db', 'table.db'].map((name) => path.join(folder, name));
       notes.found(files.find((file) => lockHolders(file) !== '') ?? path.join(folder, 'log.db'), 'written');
       await new Promise((resolve) => setTimeout(resolve, lockedRestMs));
@@ -146,14 +150,17 @@ async function closeStore(held: StoreFolder, log: LogStore, table: TableStore): 
     await table.close();
     cleanly = true;
   } finally {
-    // The log says last that all ended well, and does not if the table did not.
+    // Close the log last, so that it records a clean shutdown only if the table closed successfully.
     await log.close(cleanly).finally(() => held.release());
   }
 }
 
 /**
- * Puts the files of a store that lost something aside, where a person can look at them; the next `openStore`
- * begins a new one. Answers the new names. @throws StoreLocked, or ForeignStore if it is not this worker's
+ * Quarantines the files of a store that has lost data, so that an administrator can inspect them. The next
+ * `openStore` creates a new store.
+ *
+ * @returns The new paths of the files.
+ * @throws StoreLocked, or ForeignStore if the store belongs to another worker or cluster.
  */
 export function putStoreAside(
   folder: string,

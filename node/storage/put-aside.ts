@@ -1,20 +1,21 @@
 /**
- * Stores that were put aside: their files lie beside those in use, under names that say which they are and
- * why.
+ * Quarantine of local stores. Quarantined files stay in the data directory, under names that give the store's
+ * number and the kind of quarantine.
  *
- *   log.db.disowned-3       it could not be believed, or was corrupt: the others fill a new one
- *   table.db.kept-4-wal     besides, it may hold what no other store has: no program deletes it
- *   take-back-3             a person wants the third one back when the worker starts next
- *   put-aside-kept-4        the fourth is being put aside: a start that finds this goes on with it
+ *   log.db.disowned-3       untrusted or corrupt; a new store is rebuilt from the other replicas
+ *   table.db.kept-4-wal     may also have data that no other store has, so it is never deleted automatically
+ *   take-back-3             an administrator wants store 3 unquarantined at the worker's next start
+ *   put-aside-kept-4        store 4 is being quarantined; a start that finds this marker finishes the job
  */
 import { closeSync, existsSync, fsyncSync, openSync, readdirSync, renameSync, rmSync } from 'node:fs';
 import { readdir, rm, stat } from 'node:fs/promises';
 import path from 'node:path';
 import type { PutAsideStore } from '../../core/protocol/put-aside.js';
 
+/** Kind of quarantine: `disowned` may be deleted to free space, `kept` is retained for manual review. */
 export type AsideWord = 'disowned' | 'kept';
 
-/** The log first: without it the rest is no store. */
+/** The log is renamed first, because the remaining files are not a valid store without it. */
 const files = ['log.db', 'table.db'] as const;
 const sidecars = ['', '-wal', '-shm'] as const;
 const askedPrefix = 'take-back-';
@@ -23,7 +24,7 @@ const pattern = /^(log\.db|table\.db)\.(disowned|kept)-(\d+)(-wal|-shm)?$/;
 
 interface AsideFile {
   name: string;
-  /** As it was called in use. */
+  /** The file's name before it was quarantined. */
   original: string;
   word: string;
   number: number;
@@ -39,7 +40,7 @@ function asideFiles(names: readonly string[]): AsideFile[] {
   return [...names].sort().flatMap((name) => parseName(name) ?? []);
 }
 
-/** The oldest first. Files that come or go meanwhile are told of the next time. */
+/** Lists the quarantined stores, oldest first. Concurrent changes are reflected by the next call. */
 export async function findPutAside(folder: string): Promise<PutAsideStore[]> {
   const found = new Map<number, PutAsideStore>();
   for (const { name, word, number } of asideFiles(await readdir(folder))) {
@@ -50,12 +51,14 @@ export async function findPutAside(folder: string): Promise<PutAsideStore[]> {
   return [...found.values()].sort((a, b) => a.number - b.number);
 }
 
-/** Numbers only grow while there are any, so that the highest is the newest. */
+/**
+ * Returns the number for the next quarantined store. It exceeds all existing ones, so the highest is latest.
+ */
 export function nextAsideNumber(folder: string): number {
   return Math.max(0, ...asideFiles(readdirSync(folder)).map(({ number }) => number)) + 1;
 }
 
-/** Of the stores that can be taken back, the oldest first. */
+/** Returns the numbers of the stores that have both files and can be unquarantined, oldest first. */
 export function completeAsideNumbers(folder: string): number[] {
   const found = asideFiles(readdirSync(folder));
   const numbersOf = (file: string) => found.filter((one) => one.original === file).map((one) => one.number);
@@ -65,7 +68,7 @@ export function completeAsideNumbers(folder: string): number[] {
     .sort((a, b) => a - b);
 }
 
-/** Its table is in use again, and its log is not yet. */
+/** Returns whether unquarantining was interrupted: the table has been restored, but the log has not. */
 export function isHalfBack(folder: string, number: number): boolean {
   const names = readdirSync(folder);
   const beside = asideFiles(names).filter((file) => file.number === number);
@@ -77,15 +80,17 @@ export function isHalfBack(folder: string, number: number): boolean {
   );
 }
 
-/** Where a file of the store lies that was put aside under this number. */
+/** Returns the path of a file of the quarantined store with this number. */
 export function asideFile(folder: string, wanted: (typeof files)[number], number: number): string {
   const found = asideFiles(readdirSync(folder)).filter((file) => file.number === number);
   return path.join(folder, found.find(({ original }) => original === wanted)?.name ?? '');
 }
 
 /**
- * The folder has to be held. Answers the new names. What was begun and not finished goes on as it began: half
- * of a store that is kept would be deleted under another name.
+ * Quarantines the store and returns the new paths. The caller must hold the directory lock.
+ *
+ * An interrupted quarantine is finished with its original kind and number. Otherwise half of a `kept` store
+ * could get a `disowned` name and be deleted.
  */
 export function putAside(folder: string, wanted: AsideWord): string[] {
   const begun = begunPutAside(folder) ?? `put-aside-${wanted}-${nextAsideNumber(folder)}`;
@@ -105,7 +110,9 @@ export function putAside(folder: string, wanted: AsideWord): string[] {
   return renamed;
 }
 
-/** The note of what was begun; undefined if there is none, or if the log, which goes first, is there. */
+/**
+ * Returns the marker of an interrupted quarantine, or undefined if there is none or the log is not renamed.
+ */
 export function begunPutAside(folder: string): string | undefined {
   const names = readdirSync(folder);
   return names.includes('log.db') ? undefined : names.find((name) => begunPattern.test(name));
@@ -116,13 +123,16 @@ function forgetBegun(folder: string, except?: string): void {
   for (const name of notes) rmSync(path.join(folder, name), { force: true });
 }
 
-/** An empty file, for which a full disk has room. */
+/** Creates a marker. It is an empty file, so that this works on a full disk. */
 function makeNote(folder: string, name: string): void {
   closeSync(openSync(path.join(folder, name), 'w'));
   syncFolder(folder);
 }
 
-/** The folder has to be held, and without a store. The log comes last: until then there is none. */
+/**
+ * Unquarantines a store. The directory must be locked and have no active store. The log is renamed last,
+ * because the store is not valid until then.
+ */
 export function bringBack(folder: string, number: number): void {
   const found = asideFiles(readdirSync(folder)).filter((file) => file.number === number);
   for (const { name, original } of found.reverse()) {
@@ -131,12 +141,13 @@ export function bringBack(folder: string, number: number): void {
   }
 }
 
+/** Requests that the store with this number be unquarantined at the next start. */
 export function askForNumber(folder: string, number: number): void {
   forgetAskedNumber(folder);
   makeNote(folder, `${askedPrefix}${number}`);
 }
 
-/** Of the store that a person wants back at the next start. */
+/** Returns the number of the store to unquarantine at the next start, or null if none was requested. */
 export function askedNumber(folder: string): number | null {
   const name = existsSync(folder) ? readdirSync(folder).find(isAsking) : undefined;
   return name === undefined ? null : Number(name.slice(askedPrefix.length));
@@ -150,7 +161,7 @@ function isAsking(name: string): boolean {
   return name.startsWith(askedPrefix) && /^\d+$/.test(name.slice(askedPrefix.length));
 }
 
-/** Never those of a store that is kept. */
+/** Deletes the files of a quarantined store, unless it is `kept`. */
 export async function deletePutAside(folder: string, number: number): Promise<void> {
   for (const { name, word, ...file } of asideFiles(await readdir(folder))) {
     if (file.number === number && word === 'disowned') await rm(path.join(folder, name), { force: true });

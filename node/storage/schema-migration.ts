@@ -1,13 +1,13 @@
 /**
- * Brings a database to a schema by numbered migrations, each run once, in order, in one transaction. The
- * number reached is SQLite's `user_version`; migrations that were released are never changed, only followed.
+ * Schema migrations. Numbered migrations run once each, in order, in one transaction, and SQLite's
+ * `user_version` records the last one. A released migration is never changed.
  *
- * A release refuses a number that it does not know, and leaves the file as it is. So that one can go back to
- * it until new formats are used, their migrations wait for the transaction that first writes data of them, or
- * a ring that allows them (`prepareFor`).
+ * A release rejects a file with an unknown schema number and leaves it unchanged. To keep a rollback
+ * possible, the migration for a new data format is deferred to the first transaction that writes data in that
+ * format, or a ring that enables it (`prepareFor`).
  *
- * Views are for people and hold nothing: they are made anew wherever they differ, without a number of their
- * own, so that the release before can go on with the file.
+ * Views exist only for manual inspection and hold no data. They are recreated whenever their definition
+ * differs, without a migration number, so that the previous release can still use the file.
  */
 import type Database from 'better-sqlite3';
 import { assert } from '../../core/assert.js';
@@ -18,7 +18,7 @@ import { ForeignStore, isFull } from './storage-error.js';
 export interface Migration {
   /** Consecutive. The first migration creates the oldest supported schema; lower numbers are never reused. */
   number: number;
-  /** Opening a file does not run it: data of this format needs it. Such migrations come last. */
+  /** If set, the migration runs only when data of this format is written. Such migrations must come last. */
   dataFormat?: number;
   sql: string;
   /**
@@ -30,13 +30,18 @@ export interface Migration {
 
 export interface View {
   name: string;
-  /** From CREATE on, as SQLite keeps it. */
+  /** The complete CREATE statement, exactly as SQLite stores it. */
   sql: string;
 }
 
-/** Tells the two kinds of file apart, and from anything else that is SQLite: 'KVlg' and 'KVtb'. */
+/** SQLite `application_id` of the log and table files: 'KVlg' and 'KVtb'. */
 export const applicationIds = { log: 0x4b566c67, table: 0x4b567462 } as const;
 
+/**
+ * Runs the pending migrations that are not deferred to a data format.
+ *
+ * @throws ForeignStore if the file is of another kind, or its schema is too old or too new.
+ */
 export function migrate(
   database: Database.Database,
   applicationId: number,
@@ -64,8 +69,8 @@ export function migrate(
 }
 
 /**
- * For the transaction that writes data of a format, before it does: the file gets the tables that it needs,
- * and is refused from then on by releases that cannot read them.
+ * Runs the migration for a data format. Call it in the transaction that writes such data, before the write.
+ * Releases that cannot read the format reject the file from then on.
  */
 export function prepareFor(
   dataFormat: number,
@@ -88,7 +93,10 @@ function runThrough(last: number, database: Database.Database, migrations: reado
   database.pragma(`user_version = ${last}`);
 }
 
-/** Of a file whose store is known to be the right one. On a full disk the view stays as it is. */
+/**
+ * Recreates a view if its definition differs, unless the disk is full. Call it only after the store's
+ * identity has been verified.
+ */
 export function refreshView(database: Database.Database, { name, sql }: View): void {
   const found = database.prepare("SELECT sql FROM sqlite_schema WHERE type = 'view' AND name = ?").pluck();
   if (found.get(name) === sql) return;

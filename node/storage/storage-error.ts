@@ -1,33 +1,34 @@
 /**
- * What can go wrong with the two files, told apart by what the program has to do about it: end, put the store
- * aside, or wait for room. Nothing here is ever a caller's fault.
+ * Storage errors, classified by the required reaction: exit, quarantine the store, or wait and retry. None of
+ * them is caused by a caller's input.
  */
 
 /**
- * A read or write of a file failed. The process must end; the next start makes everything durable before it
- * answers.
+ * A file read or write failed. The process must exit, and its next start syncs the files before it responds
+ * to anything.
  */
 export class StorageFailure extends Error {
   override readonly name: string = 'StorageFailure';
 }
 
 /**
- * Another process, such as a `sqlite3` shell, has locked a file. Nothing is wrong with it and nothing was
- * done: the same can be tried again.
+ * Another process, such as a `sqlite3` shell, has locked a file. Nothing was changed, and the operation can
+ * be retried.
  */
 export class FileLocked extends StorageFailure {
   override readonly name = 'FileLocked';
 }
 
 /**
- * The files hold less than this store once said it held: wiped, older, corrupt, or one of the two exchanged.
- * The store must be put aside (`putStoreAside`) and a new one begun, under a new store id.
+ * The files have lost data that the store once acknowledged: they were wiped, rolled back or corrupted, or
+ * one of them was replaced. The store must be quarantined (`putStoreAside`), and a new one created with a new
+ * ID.
  */
 export class StoreLostData extends Error {
   override readonly name = 'StoreLostData';
 }
 
-/** Another process holds the folder. */
+/** Another process has locked the data directory. */
 export class StoreLocked extends Error {
   override readonly name = 'StoreLocked';
 }
@@ -37,27 +38,29 @@ export class ForeignStore extends Error {
   override readonly name = 'ForeignStore';
 }
 
-/** '' for anything that SQLite did not throw. By its code: its class may have been loaded more than once. */
+/**
+ * Returns the SQLite error code, or '' for other errors. `instanceof` fails if the module is loaded twice.
+ */
 export function sqliteCode(error: unknown): string {
   if (typeof error !== 'object' || error === null || !('code' in error)) return '';
   return typeof error.code === 'string' && error.code.startsWith('SQLITE_') ? error.code : '';
 }
 
 /**
- * No room on the disk (or a bound on the file's size). The second code is for the index of the write-ahead
- * log, a file in shared memory that could not be made longer; it holds nothing that has to last.
+ * Returns whether the disk is full or the file has reached its size limit. `SQLITE_IOERR_SHMSIZE` means that
+ * the WAL index could not be extended, which is a shared memory file without persistent data.
  */
 export function isFull(error: unknown): boolean {
   const code = sqliteCode(error);
   return code === 'SQLITE_FULL' || code === 'SQLITE_IOERR_SHMSIZE';
 }
 
-/** Somebody else is at the file just now. */
+/** Returns whether the error means that another connection has locked the file. */
 export function isLocked(error: unknown): boolean {
   return error instanceof FileLocked || sqliteCode(error).startsWith('SQLITE_BUSY');
 }
 
-/** SQLite finds its own structure broken. */
+/** Returns whether SQLite has found the file's structure to be corrupt. */
 export function isCorrupt(error: unknown): boolean {
   const code = sqliteCode(error);
   return code.startsWith('SQLITE_CORRUPT') || code === 'SQLITE_NOTADB';
@@ -76,7 +79,7 @@ export function storageFailure(doing: string, cause: unknown): StorageFailure {
   return isLocked(cause) ? new FileLocked(text, { cause }) : new StorageFailure(text, { cause });
 }
 
-/** What the caller should see of an error met while opening a file. */
+/** Converts an error from opening a file to `StoreLostData` or `StorageFailure`, if SQLite raised it. */
 export function openingError(what: string, error: unknown): unknown {
   if (isCorrupt(error))
     return new StoreLostData(`${what} is damaged: ${describeError(error)}`, { cause: error });

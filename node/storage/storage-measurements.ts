@@ -1,6 +1,6 @@
 /**
- * What the storage threads count for people to look at, in memory that they share with the main thread: a
- * number costs them an addition, and nobody a message. Each number has one thread that writes it.
+ * Storage stats for metrics. They are in memory shared between the storage threads and the main thread, so
+ * recording a value needs no message. Each value is written by only one thread.
  */
 import { batchBuckets, Distribution, latencyBuckets } from '../../core/distribution.js';
 
@@ -8,7 +8,7 @@ const totalNames = ['scrubRows', 'scrubRounds', 'scrubLastWallMs', 'scrubCorrupt
 type TotalName = (typeof totalNames)[number];
 
 export class StorageMeasurements {
-  /** Entries of one transaction of the log. */
+  /** Number of entries per log transaction. */
   readonly commitEntries: Distribution;
   readonly commitSeconds: Distribution;
   readonly applySeconds: Distribution;

@@ -1,12 +1,12 @@
 /**
- * A storage thread as its adapters see it: started with the data it needs, sent messages, and either alive or
- * the reason for the process to end. Errors cross the border by name.
+ * Wraps a storage thread: starts it, exchanges messages with it, and reports any failure or unexpected exit
+ * as fatal. Errors cross the thread boundary by name and message.
  */
 import { Worker } from 'node:worker_threads';
 import type { Transferable } from 'node:worker_threads';
 import { StoreLostData, FileLocked, ForeignStore, StorageFailure, describeError } from './storage-error.js';
 
-/** What every storage thread may say besides its own messages. */
+/** The message with which any storage thread reports a fatal error. */
 export interface ThreadFailure {
   type: 'failure';
   name: string;
@@ -31,7 +31,10 @@ export class StorageWorker<Request, Reply extends { type: string }> {
   private readonly thread: Worker;
   private ended = false;
 
-  /** `file` is beside this module. After `onFailure` nothing more comes; it is called once at most. */
+  /**
+   * @param file - The thread's entry point, relative to this module.
+   * @param onFailure - Called at most once. No replies follow it.
+   */
   constructor(
     file: string,
     data: { workerData: unknown; transferList?: Transferable[] },
@@ -59,7 +62,7 @@ export class StorageWorker<Request, Reply extends { type: string }> {
     if (!this.ended) this.thread.postMessage(request, transferList);
   }
 
-  /** For after the last message has been answered. */
+  /** Terminates the thread. Call it after the last response has arrived. */
   async end(): Promise<void> {
     this.ended = true;
     await this.thread.terminate();

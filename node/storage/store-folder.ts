@@ -1,7 +1,7 @@
 /**
- * A worker's folder: its lock, the two files, and how they come into being and are put aside. Both files
- * appear under their names only when they are whole, the table first, so that a log without a table is never
- * a store half made.
+ * A worker's data directory: its lock, and the creation and quarantine of the log and table files. Both files
+ * are renamed into place only when complete, the table first, so a log without a table always indicates data
+ * loss and never an interrupted creation.
  */
 import { existsSync, mkdirSync, renameSync, rmSync, statSync } from 'node:fs';
 import path from 'node:path';
@@ -27,7 +27,7 @@ const lockWaitMs = 250;
 
 export interface StoreIdentity {
   clusterId: string;
-  /** Random hexadecimal; used only if a store has to be made. */
+  /** Random hexadecimal ID, used only if a new store is created. */
   newStoreId: string;
   limits: Limits;
 }
@@ -37,10 +37,10 @@ export class StoreFolder {
   private readonly lock: Database.Database;
 
   /**
-   * Takes the folder, making it if need be. The lock is SQLite's own, held by an open transaction on a file
-   * without content: the operating system drops it with the process, however that ends.
+   * Locks the directory, and creates it if necessary. The lock is an exclusive SQLite transaction on an empty
+   * file, so the operating system releases it however the process exits.
    *
-   * @throws StoreLocked, or ForeignStore if the store predates the oldest supported data format
+   * @throws StoreLocked, or ForeignStore if the store predates the oldest supported data format.
    */
   constructor(private readonly folder: string) {
     mkdirSync(folder, { recursive: true });
@@ -60,7 +60,7 @@ export class StoreFolder {
     this.lock.close();
   }
 
-  /** Makes the files if there are none. @throws StoreLostData if one of them is gone */
+  /** Creates the files if neither exists. @throws StoreLostData if only one of them is missing. */
   ensureFiles(identity: StoreIdentity): void {
     const { log, table } = this.paths;
     if (begunPutAside(this.folder) !== undefined) this.putAside('disowned');
@@ -77,7 +77,7 @@ export class StoreFolder {
     this.create(identity);
   }
 
-  /** A table that never held anything: the store was being made when the process ended. */
+  /** Returns whether the table has no partitions, as after a crash during the store's creation. */
   private isEmptyTable({ limits, newStoreId }: StoreIdentity): boolean {
     const table = new TableFile(this.paths.table, { limits, newStoreId });
     const empty = table.partitions().length === 0;
@@ -104,18 +104,20 @@ export class StoreFolder {
     syncFolder(this.folder);
   }
 
-  /** @throws ForeignStore if the log can be read and is another cluster's or worker's */
+  /**
+   * Checks the store's owner. @throws ForeignStore if the log is readable and has another cluster or worker.
+   */
   refuseOthers(clusterId: string, worker: string): void {
     if (!existsSync(this.paths.log)) return;
     try {
       new LogFile(this.paths.log, { clusterId, worker, newStoreId: '' }).close();
     } catch (error) {
-      // Of a file that somebody else is at nothing is known.
+      // The owner of a locked file is unknown, so that is an error too.
       if (error instanceof ForeignStore || error instanceof FileLocked) throw error;
     }
   }
 
-  /** Renames the files; answers their new names. */
+  /** Quarantines the files, and returns their new paths. */
   putAside(word: AsideWord): string[] {
     return putAside(this.folder, word);
   }

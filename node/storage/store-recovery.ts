@@ -1,7 +1,7 @@
 /**
- * From two files as a crash left them to one store that may answer: everything on the disk made durable
- * first, copies that the log has switched to finished, the table brought forward to the commit position, and
- * whatever does not add up refused. Free of threads, clocks and chance: a simulation runs it too.
+ * Crash recovery of a local store. It first syncs both files, then installs any snapshot that the log has
+ * already switched to, replays the log into the table up to the commit position, and rejects inconsistent
+ * state. It uses no threads, clocks or randomness, so the simulator runs it too.
  */
 import { holds } from '../../core/rules.js';
 import type { LogCommand, RecoveredStore } from '../../core/protocol/log-command.js';
@@ -9,19 +9,21 @@ import type { LogFile, LogSummary } from './log/log-file.js';
 import { StoreLostData, StorageFailure } from './storage-error.js';
 import type { TableFile } from './table/table-file.js';
 
-/** The run that begins, and the worker whose store it is. */
+/** The boot that is starting, and the worker that owns the store. */
 export interface BeginningRun {
   worker: string;
   runId: string;
 }
 
 const unnamedRun: BeginningRun = { worker: '', runId: '' };
-/** Bytes of log applied in one transaction. */
+/** Maximum number of log bytes applied per transaction. */
 const applyBytes = 4 * 1024 * 1024;
 
 /**
- * @throws StoreLostData if the files hold less than they must
- * @throws StorageFailure if they cannot be read, or not be made durable
+ * Recovers the store, records the new boot, and returns the recovered state.
+ *
+ * @throws StoreLostData if the files have lost data.
+ * @throws StorageFailure if they cannot be read or synced.
  */
 export function recoverStore(log: LogFile, table: TableFile, run = unnamedRun): RecoveredStore {
   if (log.store.storeId !== table.storeId) {
@@ -54,9 +56,9 @@ export function recoverStore(log: LogFile, table: TableFile, run = unnamedRun): 
 function recoverReplica(log: LogFile, table: TableFile, replica: LogSummary): void {
   const { partition } = replica;
   if (replica.syncedEpoch === 0) {
-    // Its rows wait for a copy to replace them.
+    // Keep the rows until a snapshot transfer replaces them.
     if (replica.lostLog) return table.dropStage(partition);
-    // Deleted, or never filled: a promise is all that counts.
+    // The replica was deleted or never synced, so only its promise is kept.
     if (table.partitions().includes(partition)) orFull(table.drop(partition));
     return;
   }
@@ -70,11 +72,11 @@ function recoverReplica(log: LogFile, table: TableFile, replica: LogSummary): vo
   }
   const corruptSeq = log.corruptSeqs.get(partition) ?? 0;
   if (corruptSeq > appliedSeq) {
-    // It may have acknowledged what is corrupt: shorter, it would pass for a replica that never had it.
-    // The rows stay: after a power cut the others may find the same.
+    // The replica may have acknowledged the corrupt entry, and a truncated log would look as if it never had
+    // it, so mark the log as lost. Keep the rows: after a power loss, the other replicas may be corrupt too.
     return commit(log, { type: 'loseLog', partition });
   }
-  // What the table holds durably the log need not hold.
+  // The corrupt entries are already durable in the table, so they can be compacted away.
   if (corruptSeq > 0) commit(log, { type: 'trim', partition, throughSeq: corruptSeq });
   bringForward(log, table, partition, Math.min(replica.commitSeq, replica.lastSeq));
 }

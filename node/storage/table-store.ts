@@ -1,6 +1,6 @@
 /**
- * The port `Table` on a thread of its own. Reads by key do not travel: they are answered here, from a
- * connection that only reads.
+ * SQLite implementation of the `Table` port. Writes run on a dedicated thread. Reads run synchronously on the
+ * main thread, through a read-only connection.
  */
 import Database from 'better-sqlite3';
 import { assert } from '../../core/assert.js';
@@ -28,24 +28,25 @@ export interface TableStoreOptions {
   path: string;
   limits: Limits;
   measured: StorageMeasurements;
-  /** Another process is in the way. */
+  /** Called when another process has locked the file. */
   onHeld: (file: string, heldFor: HeldFor) => void;
-  /** Called once; nothing is answered after it, and the process must end. */
+  /** Called once on a fatal error. No further callbacks follow, and the process must exit. */
   onFailure: (error: Error) => void;
   /**
-   * A partition whose rows are corrupt; null if it is the file's structure. May be called again for the same.
+   * Called with a partition that has corrupt rows, or with null if the file's structure is corrupt. The same
+   * corruption may be reported repeatedly.
    */
   onCorruption: (partition: number | null) => void;
-  /** Runs a function once, when this turn of the event loop ends. */
+  /** Schedules `run` once, at the end of this event loop iteration. */
   endOfTurn: (run: () => void) => void;
   scrubRowsPerSecond?: number;
   emptyForMs?: number;
 }
 
-/** Room that deletions have emptied is given back to the disk after so long. */
+/** Default delay before space freed by deletions is returned to the disk. */
 const emptyForMsDefault = 60_000;
 
-/** Answers to what may change remembered replies. */
+/** Responses to the requests that may change idempotency records. */
 const changing = new Set<TableReply['type']>(['applied', 'installed', 'done']);
 
 export class TableStore implements Table {
@@ -91,8 +92,9 @@ export class TableStore implements Table {
   }
 
   /**
-   * Opens a table that exists and was recovered. Rejects with StorageFailure; later failures go to
-   * `onFailure`.
+   * Opens an existing table that has been recovered.
+   *
+   * @throws StorageFailure. Later failures are passed to `onFailure`.
    */
   static async open(options: TableStoreOptions): Promise<TableStore> {
     let opened = false;
@@ -191,7 +193,7 @@ export class TableStore implements Table {
     done: (outcome: 'staged' | 'full' | 'malformed') => void,
   ): void {
     const id = this.expect('staged', ({ outcome }) => done(outcome));
-    // The rows may be part of a larger frame, which would be cloned as a whole.
+    // Copy the rows, which may be a view into a larger frame that would otherwise be cloned entirely.
     const rows = stage.rows.slice();
     this.thread.post({ type: 'stage', id, partition, part: { ...stage, rows } }, [rows.buffer]);
   }
@@ -205,12 +207,9 @@ export class TableStore implements Table {
     this.thread.post({ type: 'drop', id: this.expect('done', done), partition });
   }
 
-  /**
-   * Applies what was handed in, makes it durable and lets go of the file. Rejects with StorageFailure if it
-   * cannot.
-   */
+  /** Applies all submitted entries, syncs them and closes the file. @throws StorageFailure if that fails. */
   async close(): Promise<void> {
-    // First: the last connection to close tidies up, and this one may not write.
+    // Close this read-only connection first, because the last connection to close must clean up the WAL.
     this.connection.close();
     try {
       if (this.closed) return;

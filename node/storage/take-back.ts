@@ -1,7 +1,6 @@
 /**
- * Brings a store that was put aside back under the names of the one in use, and puts that one aside. Nothing
- * is deleted, so that it can be done again the other way round. While a worker has the folder, its next start
- * is asked to do it.
+ * Unquarantines a local store, and quarantines the active one in its place. Nothing is deleted, so the
+ * operation can be reversed. If a worker is using the directory, the operation is deferred to its next start.
  */
 import { existsSync } from 'node:fs';
 import Database from 'better-sqlite3';
@@ -21,19 +20,21 @@ import { lockHolders } from './lock-holders.js';
 import { FileLocked, ForeignStore, describeError } from './storage-error.js';
 import type { Logger } from '../../platform/logger.js';
 
-/** Nothing was changed. The message is for the person at the terminal. */
+/** The store cannot be unquarantined, and nothing was changed. The message is meant for the user. */
 export class TakeBackRefused extends Error {
   override readonly name = 'TakeBackRefused';
 }
 
 export interface TakenBack {
   number: number;
-  /** New names of the files that were in use. */
+  /** New paths of the files of the previously active store. */
   putAside: string[];
 }
 
 /**
- * The newest if no number is given. @throws TakeBackRefused, or StoreLocked while a process has the folder
+ * Unquarantines the store with the number `wanted`, or the latest one if that is null.
+ *
+ * @throws TakeBackRefused, or StoreLocked if a process has locked the directory.
  */
 export function takeBack(folder: string, wanted: number | null): TakenBack {
   const number = numberIn(folder, wanted);
@@ -50,12 +51,14 @@ export function takeBack(folder: string, wanted: number | null): TakenBack {
 
 function makeRoom(held: StoreFolder, folder: string, number: number): string[] {
   prove(folder, number, held.paths.log);
-  // Should this end half-way, the worker's next start finishes it.
+  // Record the request first, so that the worker's next start finishes the operation after a crash.
   askForNumber(folder, number);
   return held.putAside('disowned');
 }
 
-/** For a folder that is in use. Answers the number. @throws TakeBackRefused */
+/**
+ * Requests unquarantining at the worker's next start, and returns the store's number. @throws TakeBackRefused
+ */
 export function askToTakeBack(folder: string, wanted: number | null): number {
   const number = numberIn(folder, wanted);
   askForNumber(folder, number);
@@ -63,8 +66,10 @@ export function askToTakeBack(folder: string, wanted: number | null): number {
 }
 
 /**
- * At a worker's start: what was asked for while it ran, null if nothing was. It is tried once. @throws
- * TakeBackRefused, or StoreLocked if another process has the folder
+ * Carries out a pending request at worker startup, or returns null if there is none. A rejected request is
+ * not retried.
+ *
+ * @throws TakeBackRefused, or StoreLocked if another process has locked the directory.
  */
 export function takeBackAsAsked(folder: string): TakenBack | null {
   const number = askedNumber(folder);
@@ -77,7 +82,7 @@ export function takeBackAsAsked(folder: string): TakenBack | null {
   }
 }
 
-/** The same, told in the log. */
+/** Like {@link takeBackAsAsked}, but logs the result or the rejection. */
 export function takeBackIfAsked(folder: string, logger: Logger): void {
   try {
     const taken = takeBackAsAsked(folder);
@@ -88,7 +93,7 @@ export function takeBackIfAsked(folder: string, logger: Logger): void {
   }
 }
 
-/** Before the folder is taken, which would put a lock into any folder that was named by mistake. */
+/** Resolves the store's number. It runs before locking, which would create a file in a mistyped directory. */
 function numberIn(folder: string, wanted: number | null): number {
   if (!existsSync(folder)) throw new TakeBackRefused(`there is no folder ${folder}`);
   if (wanted !== null && isFinishing(folder, wanted)) return wanted;
@@ -104,14 +109,15 @@ function numberIn(folder: string, wanted: number | null): number {
   throw new TakeBackRefused(`no store was put aside in ${folder} under the number ${number}: ${there}`);
 }
 
-/** Between two renamings the process ended, or the machine. */
+/** Returns whether an earlier attempt was interrupted between renaming the two files. */
 function isFinishing(folder: string, number: number): boolean {
   return askedNumber(folder) === number && isHalfBack(folder, number);
 }
 
 /**
- * That both files can be read, and belong to whom the store in use belongs to; without one the worker's start
- * compares them, and changes nothing. Then each is one file, whole without what SQLite keeps beside it.
+ * Verifies that both quarantined files are readable and have the same owner as the active store. Without an
+ * active store, the worker's next start checks the owner and changes nothing on a mismatch. It also
+ * checkpoints both files, so that each is complete without its WAL.
  */
 function prove(folder: string, number: number, present: string): void {
   const log = asideFile(folder, 'log.db', number);

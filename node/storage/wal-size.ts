@@ -1,10 +1,10 @@
-/** How large a write-ahead log may stay on a disk: what it once took up it would keep for ever. */
+/** Limits the size that a WAL file retains. By default, SQLite would keep it at its largest size forever. */
 import { existsSync, statfsSync } from 'node:fs';
 import path from 'node:path';
 import type Database from 'better-sqlite3';
 
 const limitBytesMax = 64 * 1024 * 1024;
-/** A third of what new values have to leave free. */
+/** Share of the disk, about a third of the reserve that new values must leave free. */
 const diskShare = 1 / 64;
 
 export function walBytesOn(folder: string): number {
@@ -12,7 +12,7 @@ export function walBytesOn(folder: string): number {
   return Math.floor(Math.min(limitBytesMax, blocks * bsize * diskShare));
 }
 
-/** SQLite cuts it to this when it begins it anew. */
+/** Sets the size to which SQLite truncates the WAL when it resets it. */
 export function limitWal(database: Database.Database): void {
   const folder = path.dirname(database.name);
   const limitBytes = database.memory || !existsSync(folder) ? limitBytesMax : walBytesOn(folder);

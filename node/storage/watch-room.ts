@@ -1,6 +1,6 @@
 /**
- * Tells the worker again and again how much room its store has, and keeps a reserve for a start on a full
- * disk.
+ * Periodically reports the store's free space to the worker, and maintains the reserve file that allows a
+ * start on a full disk.
  */
 import type { Worker } from '../worker.js';
 import { DiskReserve } from './disk-reserve.js';

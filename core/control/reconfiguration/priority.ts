@@ -7,7 +7,7 @@ interface Batch {
 }
 
 /**
- * How long a failover takes priority. One that has to sync large logs takes longer, and must not block the
+ * How long a failover takes priority. Syncing large logs can take longer, and must not block the
  * rest of the cluster.
  */
 const firstMs = 3_000;

@@ -1,7 +1,7 @@
 /**
  * Ties epochs to the wall clock, so that no version is ever reused after a restore.
  *
- * A rollback of the entire cluster to an older copy cannot be detected, but the history that was rolled back
+ * A rollback of the entire cluster to a stale copy cannot be detected, but the history that was rolled back
  * used no epoch beyond the clock of its time. A controller that takes over therefore starts counting at the
  * clock's value, and then allocates epochs no faster than the clock advances.
  *
@@ -58,7 +58,7 @@ export class EpochClock {
     this.wall = wall;
   }
 
-  /** Restarts counting, after another controller changed the ring or an older copy replaced it. */
+  /** Restarts counting, after another controller changed the ring or a stale copy replaced it. */
   beginAnew(): void {
     this.begun = null;
   }

@@ -1,5 +1,5 @@
 /**
- * Selects the ring that replaces a persisted ring which was lost or overwritten by an older copy. It is the
+ * Selects the ring that replaces a persisted ring which was lost or overwritten by a stale copy. It is the
  * latest ring that the workers have, once it is certain for each partition that no later configuration can
  * matter. Any one of three conditions is sufficient, and none requires all disks:
  *

@@ -365,7 +365,7 @@ export class RingDocument {
   }
 
   /**
-   * Checks after each read whether the ring accounts for all that the workers have reported. It is declared
+   * Checks after each read whether the ring accounts for every report from the workers. It is declared
    * outdated only after `doubtsMax` spaced reads, so that a slow read causes no false alarm.
    */
   private judgeDoubts(now: number): void {

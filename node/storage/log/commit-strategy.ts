@@ -1,47 +1,52 @@
 /**
- * Decides where the log's next transaction is committed: here, on the thread that asks for it, or on the
- * log's own.
+ * Decides whether the log's next transaction is committed inline, on the main thread, or on the writer
+ * thread.
  *
- * On a quick disk a commit is over before another thread would have been woken for it, and its answer have
- * woken this one: two changes of threads for each commit, which is where most of the time of a single
- * client's write goes. And what arrives while this thread waits for the disk gathers for the next batch. A
- * slow disk would hold up everything else, reads above all: its commits go to the thread. So do large
- * batches, which share the hop among many, and leave this thread free to read the many requests there are.
+ * On a fast disk, a commit takes less time than the two thread switches of a handoff, which would dominate
+ * the write latency of a single client. Requests that arrive during an inline commit accumulate for the next
+ * batch. On a slow disk, inline commits would block everything else, especially reads, so they go to the
+ * writer thread. So do large batches, which amortize the handoff and leave the main thread free to read
+ * requests.
  *
- * A slow disk is told from a busy machine, where this thread waits for a core after most syncs, by a clock
- * that leaves such waits out (`ThreadClock`); and, where the kernel does not tell them or the whole machine
- * waits for its host, by the quickest ones of its commits: those of a slow disk are slow too.
+ * A slow disk must be distinguished from a busy host, on which the thread waits for a CPU after most syncs.
+ * `ThreadClock` excludes such waits. In case the kernel does not report them, or the whole VM is descheduled,
+ * the disk is rated by its fastest commits, which are slow only if the disk is.
  */
 
-/** Commits that are judged together. */
+/** Number of commits in each evaluation window. */
 const judged = 32;
-/** The disk's time: so many of them were quicker. With more, a starved machine is taken for a slow disk. */
+/** Rank of the sample taken as the disk's latency. A higher rank mistakes CPU starvation for a slow disk. */
 const quicker = 2;
-/** Below the first of these commits are made here, until it reaches the second; */
+/** Inline commits start below a disk latency of `quickMs`, and stop at `slowMs`. */
 const quickMs = 1;
 const slowMs = 1.5;
-/** and no more than a few may hold this thread up for long. */
+/**
+ * Inline commits also require that the sample of this rank is below `longMs`, so that few commits are slow.
+ */
 const mostOf = 24;
 const longMs = 10;
-/** The disk stalls. What stalls this thread is left to the other one for a while, */
+/** Duration at which a commit counts as a stall, which suspends inline commits. */
 const stallMs = 250;
-/** so many times as long, so that a hundredth of its time at most is lost to stalls; for an hour at most. */
+/**
+ * Suspension as a multiple of the stall, up to `shunMsMax`. Stalls thus cost the main thread about 1% at
+ * most.
+ */
 const shunnedTimes = 100;
 const shunMsMax = 3_600_000;
-/** What makes a batch a large one: it goes to the thread, */
+/** Thresholds for a large batch, which always goes to the writer thread. */
 const largeCommands = 128;
 const largeBytes = 256 * 1024;
-/** and says something of the disk only if it takes longer than its size explains. */
+/** A large batch is sampled only if it takes at least this long, which its size cannot explain. */
 const largeMs = 2_000;
 
-/** What is asked of a transaction: how many commands it has, and the bytes of their entries. */
+/** Size of a transaction: its number of commands and the bytes of their entries. */
 export interface BatchSize {
   commands: { length: number };
   bytes: number;
 }
 
 export class CommitStrategy {
-  /** Until it is known the disk is taken for a slow one. */
+  /** Whether the disk is fast. It is assumed to be slow until it has been measured. */
   private isQuick = false;
   private recent: number[] = [];
   private shunnedUntil = -Infinity;
@@ -50,7 +55,7 @@ export class CommitStrategy {
     return this.isQuick && !isLarge(batch);
   }
 
-  /** What a commit took, wherever it was made; `now` is of a monotonic clock, in milliseconds. */
+  /** Records the duration of a commit on either thread. `now` is monotonic time, in milliseconds. */
   took(ms: number, now: number, batch: BatchSize): void {
     if (isLarge(batch) && ms < largeMs) return;
     if (ms >= stallMs)

@@ -1,13 +1,14 @@
 /**
- * Where the entries of one partition stand in the log file: position in the partition -> record. Records grow
- * with the position, so each chunk keeps one base and 32-bit distances from it: 4 bytes an entry, instead of
- * an index in the file that every append would pay for. Nothing in here touches the file.
+ * In-memory index from one partition's log positions to the numbers of the records that contain them.
+ *
+ * Record numbers increase with the position, so each chunk stores one base and 32-bit offsets from it. That
+ * costs 4 bytes per entry, and avoids an on-disk index that every append would have to update.
  */
 import { assert } from '../../../core/assert.js';
 
 const chunkEntries = 512;
 const distanceMax = 0xffff_fffe;
-/** Stands for a position without a record. */
+/** Sentinel offset for a position without a record. */
 const hole = 0xffff_ffff;
 
 interface Chunk {
@@ -19,11 +20,11 @@ interface Chunk {
 
 export class EntryPlaces {
   private readonly chunks: Chunk[] = [];
-  /** The last of them, which each append asks for. */
+  /** The last chunk, cached because every append needs it. */
   private newest: Chunk | undefined;
   private last: number;
 
-  /** Empty: the first entry comes right after `afterSeq`. */
+  /** Creates an empty index whose first entry will be `afterSeq + 1`. */
   constructor(afterSeq: number) {
     this.last = afterSeq;
   }
@@ -32,7 +33,7 @@ export class EntryPlaces {
     return this.last;
   }
 
-  /** Adds the next position. */
+  /** Appends the next position, which is stored in `record`. */
   push(record: number): void {
     let chunk = this.newest;
     if (chunk?.count === chunkEntries || (chunk !== undefined && record - chunk.base > distanceMax)) {
@@ -46,7 +47,7 @@ export class EntryPlaces {
     this.store(chunk, record - chunk.base);
   }
 
-  /** Adds positions that have no record, up to `seq`. Happens only where an entry after a gap was let in. */
+  /** Appends positions without a record, up to `seq`. This is needed only if the log has a gap. */
   skipTo(seq: number): void {
     while (this.last < seq) {
       const chunk = this.chunks.at(-1);
@@ -75,7 +76,9 @@ export class EntryPlaces {
     this.last += 1;
   }
 
-  /** Records of up to `countMax` positions from `fromSeq` on; ends before a position without a record. */
+  /**
+   * Returns the records of up to `countMax` positions, starting at `fromSeq` and stopping at the first gap.
+   */
   from(fromSeq: number, countMax: number): number[] {
     const found: number[] = [];
     let at = this.chunkOf(fromSeq);
@@ -95,7 +98,7 @@ export class EntryPlaces {
     return found;
   }
 
-  /** Forgets all positions after `seq`; answers the records they were in, in order. */
+  /** Removes all positions after `seq`, and returns their records in order. */
   cutAfter(seq: number): number[] {
     const removed: number[] = [];
     while (this.last > seq) {
@@ -115,7 +118,7 @@ export class EntryPlaces {
     return removed.reverse();
   }
 
-  /** Forgets all positions up to `seq`; answers the records they were in, in order. */
+  /** Removes all positions up to and including `seq`, and returns their records in order. */
   forgetThrough(seq: number): number[] {
     const removed: number[] = [];
     for (;;) {

@@ -1,25 +1,28 @@
-/** What waits for the log's disk: batches in the order of submission, each to be one transaction. */
+/**
+ * Queue of log commands waiting for the disk, grouped in submission order into batches of one transaction
+ * each.
+ */
 import type { LogCommand, LogResult } from '../../../core/protocol/log-command.js';
 
 export interface LogBatch {
   commands: LogCommand[];
-  /** Whom the results are for: the first `count`, the next `count` and so on. */
+  /** Callbacks in submission order. Each receives the next `count` results. */
   submitted: { count: number; done: (results: LogResult[]) => void }[];
   bytes: number;
-  /** To be called after its commit, before the next one. */
+  /** Reads to run after this batch commits and before the next one does. */
   reads: (() => void)[];
 }
 
-/** Bounds of one transaction, which the last commands to be added may pass. */
+/** Soft limits of one transaction. The last submission may exceed them. */
 const batchCommandsMax = 4_096;
 const batchBytesMax = 8 * 1024 * 1024;
-/** What a command counts for beside its entries. */
+/** Size charged per command, in addition to its entries. */
 const commandBytes = 64;
 
 export class LogBatches {
   private readonly waiting: LogBatch[] = [];
   private due = false;
-  /** Of all that waits. */
+  /** Total size of all queued batches. */
   bytes = 0;
 
   add(commands: readonly LogCommand[], done: (results: LogResult[]) => void): void {
@@ -36,7 +39,7 @@ export class LogBatches {
     this.bytes += bytes;
   }
 
-  /** Runs when all before it is committed, and nothing after it. */
+  /** Queues a read that runs after all earlier commands are committed, and before any later one. */
   addRead(read: () => void): void {
     (this.waiting.at(-1) ?? this.begin()).reads.push(read);
   }
@@ -47,12 +50,12 @@ export class LogBatches {
     return batch;
   }
 
-  /** What is here can be taken. */
+  /** Makes the queued batches available to `take`. */
   flush(): void {
     this.due = this.waiting.length > 0;
   }
 
-  /** The oldest; null if nothing is due. */
+  /** Removes and returns the oldest batch, or returns null if none has been flushed. */
   take(): LogBatch | null {
     const batch = this.due ? this.waiting.shift() : undefined;
     if (this.waiting.length === 0) this.due = false;

@@ -1,15 +1,18 @@
 /**
- * What a row of the log's table holds: a block of fixed size, so that SQLite writes a new one over an old one
- * in place, one page and no other. A *record* is what has one number: some whole entries in one block, or a
- * *run*: entries of one transaction, large ones among them, that go on from block to block, in pieces.
+ * Binary format of the rows in the `log` table. Each row is a fixed-size block, so SQLite overwrites it in
+ * place and changes exactly one page.
  *
- *   block:  head | bytes of entries ... unused ... | last item | ... | first item
+ * A *record* is the numbered unit of storage. It is either a single block of complete entries, or a
+ * multi-block record (*run*): entries of one transaction, including large ones, that span several blocks
+ * (*pieces*).
+ *
+ *   block:  head | entry bytes ... unused ... | last item | ... | first item
  *   head:   format u8 | record u56 | piece u16 | pieces u16 | items u16 | bytes u16 | checksum u32
- *   item:   partition u16 | flags u8 | entry's length u32 | epoch u56 | seq u56
+ *   item:   partition u16 | flags u8 | entry length u32 | epoch u56 | seq u56
  *
- * Items come in the order of their entries. The checksum is of the head before it and of the items: what was
- * in a block is known even where an entry is corrupt, each of which has a checksum of its own. Later pieces
- * have no items.
+ * Each item describes one entry, in order. Only a record's first block has items. The checksum covers the
+ * preceding head fields and the items, while each entry has its own checksum, so a block's contents can be
+ * identified even if an entry is corrupt.
  */
 import { assert } from '../../../core/assert.js';
 import type { Entry } from '../../../core/protocol/entry.js';
@@ -17,30 +20,32 @@ import { getUint16, getUint32, setUint16, setUint32 } from '../../../core/protoc
 import { checksum, checksumOn } from '../checksum.js';
 import { StoreLostData } from '../storage-error.js';
 
-/** With its row's header it fills a page of 4 KiB but for a few bytes. */
+/** Size of a block. With SQLite's row header, it almost exactly fills a 4 KiB page. */
 export const blockBytes = 4_048;
 export const headBytes = 20;
 export const itemBytes = 21;
 export const blockFormat = 1;
 const checksumAt = 16;
-/** For entries and their items. */
+/** Space in a block for entries and their items. */
 const roomBytes = blockBytes - headBytes;
-/** Kept for the next transactions. */
+/** Maximum number of buffers pooled for later transactions. */
 const sparesMax = 64;
-/** All of them are kept as long as one entry of the run counts. */
+/**
+ * Maximum number of blocks in a multi-entry run, all of which are retained while any of its entries is live.
+ */
 const runBlocksMax = 8;
-/** They have to fit into its first block. */
+/** Maximum number of items in a run. They must fit into its first block. */
 const runItemsMax = 96;
-/** The entry was cut off; it counts for nothing. */
+/** Item flag of an entry that was removed by log truncation. */
 const flagCut = 1;
 
 export interface BlockHead {
   record: number;
-  /** Of `pieces`, counted from 0. */
+  /** Zero-based index of this block among the record's `pieces`. */
   piece: number;
   pieces: number;
   items: number;
-  /** Of entries in this block. */
+  /** Number of entry bytes in this block. */
   bytes: number;
 }
 
@@ -49,7 +54,7 @@ export interface BlockItem {
   epoch: number;
   seq: number;
   length: number;
-  /** Where its bytes begin among the bytes of the record's entries. */
+  /** Offset of the entry within the record's concatenated entry bytes. */
   at: number;
   isCut: boolean;
 }
@@ -92,16 +97,16 @@ function setItem(block: Uint8Array, index: number, partition: number, entry: Ent
   setUint56(block, at + 14, entry.seq);
 }
 
-/** Fills one block with entries, and goes on filling it after it was written. */
+/** Fills a block with entries. It can keep filling the same block after that has been written. */
 export class BlockBuilder {
   private block: Uint8Array = new Uint8Array(blockBytes);
-  /** Blocks of the transaction under way that are full, and what such blocks were made of before. */
+  /** Full blocks of the current transaction. `spare` is the pool of reusable buffers. */
   private readonly full: Uint8Array[] = [];
   private readonly spare: Uint8Array[] = [];
   private items = 0;
   private bytes = 0;
 
-  /** Entries in it. */
+  /** Number of entries in the current block. */
   get count(): number {
     return this.items;
   }
@@ -118,13 +123,13 @@ export class BlockBuilder {
     this.bytes += entry.bytes.length;
   }
 
-  /** To be called before it is written. */
+  /** Writes the head and returns the block, ready to be stored. */
   seal(record: number): Uint8Array {
     setHead(this.block, { record, piece: 0, pieces: 1, items: this.items, bytes: this.bytes });
     return this.block;
   }
 
-  /** Begins another; the one before is left to whoever writes it, until {@link recycle}. */
+  /** Starts a new block. The previous buffer stays untouched for the writer until {@link recycle}. */
   clear(): void {
     this.full.push(this.block);
     this.block = this.spare.pop() ?? new Uint8Array(blockBytes);
@@ -132,25 +137,27 @@ export class BlockBuilder {
     this.bytes = 0;
   }
 
-  /** The transaction has ended: nobody looks at its blocks any more. */
+  /** Returns the full blocks to the pool. Call it once the transaction has ended. */
   recycle(): void {
     for (const block of this.full) if (this.spare.length < sparesMax) this.spare.push(block);
     this.full.length = 0;
   }
 }
 
-/** An entry and whose it is. */
+/** An entry and its partition. */
 interface PlacedEntry {
   partition: number;
   entry: Entry;
 }
 
-/** No two of its size share a block: those of one transaction are written as a run. */
+/**
+ * Returns whether an entry needs more than half a block. Such entries are written as a multi-block record.
+ */
 export function isLarge({ bytes }: Entry): boolean {
   return bytes.length + itemBytes > roomBytes / 2;
 }
 
-/** Entries of one record, one after the other over as many blocks as they fill. */
+/** Builds a multi-block record, packing its entries contiguously across as many blocks as needed. */
 export class RunBuilder {
   private entries: PlacedEntry[] = [];
   private bytes = 0;
@@ -159,7 +166,7 @@ export class RunBuilder {
     return this.entries.length;
   }
 
-  /** One entry always does. */
+  /** Returns whether the entry fits into the record. The first entry always fits, whatever its size. */
   fits({ bytes }: Entry): boolean {
     const items = this.entries.length + 1;
     if (items === 1) return true;
@@ -172,7 +179,7 @@ export class RunBuilder {
     this.bytes += entry.bytes.length;
   }
 
-  /** Its blocks, in the order of their pieces. The next run begins. */
+  /** Returns the record's blocks in order, and resets the builder. */
   seal(record: number): Uint8Array[] {
     const { entries, bytes } = this;
     this.entries = [];
@@ -181,7 +188,7 @@ export class RunBuilder {
     const first = roomBytes - entries.length * itemBytes;
     const pieces = 1 + Math.ceil((bytes - first) / roomBytes);
     assert(pieces <= 0xffff, 'a large entry has a few pieces');
-    // One piece of memory: it is posted as one.
+    // Use a single buffer, so that it is posted to the writer thread in one piece.
     const memory = new Uint8Array(pieces * blockBytes);
     const blocks = Array.from({ length: pieces }, (_, piece) =>
       memory.subarray(piece * blockBytes, (piece + 1) * blockBytes),
@@ -196,7 +203,7 @@ export class RunBuilder {
   }
 }
 
-/** Items go into the first block, which has room for `first` bytes beside them. */
+/** Copies entries into the blocks. The first block holds all items, plus `first` bytes of entries. */
 function spread(entries: readonly PlacedEntry[], blocks: readonly Uint8Array[], first: number): void {
   let piece = 0;
   let used = 0;
@@ -217,9 +224,13 @@ function spread(entries: readonly PlacedEntry[], blocks: readonly Uint8Array[], 
   });
 }
 
-/** @throws StoreLostData if head or items are corrupt: nobody knows then whose entries it held */
+/**
+ * Parses and verifies a block's head.
+ *
+ * @throws StoreLostData if the head or the items are corrupt, since the affected partitions are then unknown.
+ */
 export function readHead(block: unknown): BlockHead {
-  // Corruption of the row's header can make anything of a blob.
+  // A corrupt SQLite row header can turn the blob into a value of any type.
   if (!(block instanceof Uint8Array) || !isSound(block))
     throw new StoreLostData('a block of the log is damaged');
   return {
@@ -260,8 +271,8 @@ export function readItems(block: Uint8Array, { items }: BlockHead): BlockItem[] 
 }
 
 /**
- * The bytes of an entry, out of no more than the pieces it is in, for which `block` is asked; null if one of
- * them is not there. They may share memory with a block.
+ * Returns the bytes of an entry, requesting from `block` only the pieces that contain it. Returns null if one
+ * of them is missing. The result may be a view into a block.
  */
 export function entryBytes(
   head: BlockHead,
@@ -281,7 +292,7 @@ export function entryBytes(
   return bytesOf(blocks).subarray(skip, skip + length);
 }
 
-/** Marks the partition's entries after `seq` as cut off, in the record's first block. */
+/** Flags the partition's entries after `seq` as truncated. `block` must be the record's first block. */
 export function cutItems(block: Uint8Array, record: number, partition: number, seq: number): void {
   const head = readHead(block);
   assert(head.record === record && head.piece === 0, 'the first block of a record names its entries');
@@ -292,7 +303,7 @@ export function cutItems(block: Uint8Array, record: number, partition: number, s
   setHead(block, head);
 }
 
-/** What blocks hold of entries, one after the other. */
+/** Concatenates the entry bytes of the blocks. */
 function bytesOf(blocks: readonly Uint8Array[]): Uint8Array {
   const parts = blocks.map((block) => block.subarray(headBytes, headBytes + getUint16(block, 14)));
   const [only] = parts;

@@ -1,38 +1,38 @@
 /**
- * When the log's write-ahead log is moved into its file: its bulk by the reading thread, once it has grown to
- * the size wanted; what commits have added meanwhile between two of them.
+ * Schedules WAL checkpoints of the log file. Once the WAL reaches its target size, the reader thread
+ * checkpoints most of it in the background. The writer thread then checkpoints the rest between two commits.
  */
 
-/** A page in the write-ahead log. */
+/** Size of a WAL frame: one page and its header. */
 const frameBytes = 4_096 + 24;
-/** What a commit writes besides blocks: now and then pages of the small tables. */
+/** Estimated WAL growth per commit besides blocks, for occasional pages of the small tables. */
 const commitOverheadBytes = frameBytes;
-/** How many times its bound the write-ahead log may grow to while the reading thread is behind. */
+/** Multiple of its target size to which the WAL may grow while the reader thread is behind. */
 const walOverrun = 8;
-/** So many checkpoints in a row that a reader was in the way of are no coincidence. */
+/** Number of consecutive incomplete checkpoints that indicates a long-running reader. */
 const heldUpTimes = 8;
 
 export class LogCheckpoints {
-  /** Estimate of what the write-ahead log has grown by since it was last begun anew. */
+  /** Estimated growth of the WAL since it was last reset. */
   private walBytes = 0;
   private isMoving = false;
-  /** No commit should go before the rest of the checkpoint. */
+  /** Whether the checkpoint must be finished before the next commit. */
   isToFinish = false;
-  /** Since the write-ahead log was last begun anew. */
+  /** Number of incomplete checkpoints since the WAL was last reset. */
   private unfinished = 0;
 
-  /** `move` is asked for the bulk, and answers with {@link moved}. */
+  /** @param move - Starts a background checkpoint, whose completion must be reported with {@link moved}. */
   constructor(
     private readonly walBytesWanted: number,
     private readonly move: () => void,
   ) {}
 
-  /** A commit has written so many blocks. */
+  /** Records that a commit has written `blocks` blocks, and starts a checkpoint if one is due. */
   wrote(blocks: number): void {
     this.walBytes += blocks * frameBytes + commitOverheadBytes;
     if (this.walBytes <= this.walBytesWanted || this.isToFinish) return;
     if (this.walBytes > this.walBytesWanted * walOverrun) {
-      // The reading thread does not keep up: better a slow commit than a disk that fills.
+      // The reader thread is not keeping up. Delay a commit rather than fill the disk.
       this.isToFinish = true;
     } else if (!this.isMoving) {
       this.isMoving = true;
@@ -40,7 +40,7 @@ export class LogCheckpoints {
     }
   }
 
-  /** A commit found no room: the write-ahead log can be written anew once all of it is in the file. */
+  /** Handles a full disk by requesting a complete checkpoint, after which the WAL's space can be reused. */
   onDiskFull(): void {
     this.isToFinish = true;
   }
@@ -50,14 +50,16 @@ export class LogCheckpoints {
     this.isToFinish = true;
   }
 
-  /** `isAll`: the write-ahead log begins anew. A reader may have been in the way. */
+  /**
+   * Records the end of a checkpoint. `isAll` is false if the WAL was not reset, for example due to a reader.
+   */
   finished(isAll: boolean): void {
     this.isToFinish = false;
     this.walBytes = isAll ? 0 : this.walBytesWanted / 2;
     this.unfinished = isAll ? 0 : this.unfinished + 1;
   }
 
-  /** The write-ahead log grows, since somebody goes on reading what it held long ago. */
+  /** Whether the WAL keeps growing because a reader holds an old snapshot. */
   get isHeldUp(): boolean {
     return this.unfinished >= heldUpTimes;
   }

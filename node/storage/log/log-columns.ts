@@ -1,11 +1,12 @@
 /**
- * The small rows of the log file, as objects and as columns. The last column is a checksum of the others.
+ * Converts the log file's metadata rows between objects and column tuples. The last column of each row is a
+ * checksum of the others.
  */
 import type { AckMemory, EpochStart, PeerRun } from '../../../core/protocol/log-command.js';
 import { fieldsChecksum } from '../checksum.js';
 import { StoreLostData } from '../storage-error.js';
 
-/** The one row about the store itself. */
+/** The single row that describes the local store. */
 export interface StoreRow {
   storeId: string;
   clusterId: string;
@@ -52,7 +53,7 @@ export function storeColumns(row: StoreRow): StoreColumns {
   return [...fields, storeChecksum(fields)];
 }
 
-/** `name` is that of the file, for the error. @throws StoreLostData */
+/** Verifies and decodes the store row. `name` is the file name for errors. @throws StoreLostData */
 export function storeRow(columns: StoreColumns, name: string): StoreRow {
   const [storeId, clusterId, bootCount, leaseMs, clean, ringVersion, ring, sum] = columns;
   const fields: StoreFields = [storeId, clusterId, bootCount, leaseMs, clean, ringVersion, ring];
@@ -79,7 +80,7 @@ export function replicaColumns(row: ReplicaRow): ReplicaColumns {
   return [...fields, fieldsChecksum(fields)];
 }
 
-/** `name` is that of the file, for the error. @throws StoreLostData */
+/** Verifies and decodes a replica row. `name` is the file name for errors. @throws StoreLostData */
 export function replicaRow(columns: ReplicaColumns, name: string): ReplicaRow {
   const [partition, promisedEpoch, syncedEpoch, starts, baseSeq, ...rest] = columns;
   const [commitSeq, copyNumber, firstRecord, lostLog, acks, sum] = rest;
@@ -102,7 +103,7 @@ export function peerColumns({ id, storeId, bootCount, runId }: PeerRun): PeerCol
   return [id, storeId, bootCount, runId, fieldsChecksum([id, storeId, bootCount, runId])];
 }
 
-/** `name` is that of the file, for the error. @throws StoreLostData */
+/** Verifies and decodes a peer's boot row. `name` is the file name for errors. @throws StoreLostData */
 export function peerRun([id, storeId, bootCount, runId, sum]: PeerColumns, name: string): PeerRun {
   proved(sum === fieldsChecksum([id, storeId, bootCount, runId]), name, `worker ${id}`);
   return { id, storeId, bootCount, runId };

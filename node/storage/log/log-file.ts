@@ -1,11 +1,11 @@
 /**
- * The log file: the only thing a write waits for. `commit` runs a list of commands in one transaction that is
- * on the disk when it returns; what stands where is kept in memory and undone if the transaction fails.
- * Synchronous, and free of threads, clocks and chance, so that a simulation can run it on a database in
- * memory.
+ * The log file, which is the only storage that a write waits for. `commit` executes a list of commands in one
+ * transaction that is durable on return. The index of entries is kept in memory, and is rolled back if the
+ * transaction fails. The class is synchronous and uses no threads, clocks or randomness, so the simulator can
+ * run it on an in-memory database.
  *
- * Nothing is removed: an entry counts no more when its replica has moved past it (`base_seq`, `first_record`)
- * or when it was marked as cut, and blocks without any that counts are written over.
+ * Rows are never deleted. An entry becomes dead when its replica has advanced past it (`base_seq`,
+ * `first_record`) or when it is flagged as truncated, and blocks without live entries are overwritten.
  */
 import path from 'node:path';
 import { syncWal } from './log-sync.js';
@@ -37,19 +37,19 @@ import { limitWal } from '../wal-size.js';
 
 export interface LogFileOptions {
   clusterId: string;
-  /** Used if the file is new. */
+  /** Store ID to use if the file is new. */
   newStoreId: string;
-  /** Whose store it has to be; anybody's if left out. */
+  /** The worker that must own the store. If omitted, any owner is accepted. */
   worker?: string;
-  /** Whether opening proves the checksum of every entry. Never, if left out. */
+  /** Whether to verify the checksum of every entry on opening. Defaults to false. */
   verify?: boolean | 'afterUncleanEnd';
-  /** Bound on the file's size in pages, for tests of a full disk. */
+  /** Maximum file size in pages, for tests of a full disk. */
   pagesMax?: number;
-  /** For tests of a later release. */
+  /** Overrides the schema migrations, for tests that simulate a later release. */
   migrations?: readonly Migration[];
 }
 
-/** A replica as the log knows it, without what the table adds. */
+/** A replica's state according to the log alone, without the table's state. */
 export interface LogSummary {
   partition: number;
   syncedEpoch: number;
@@ -60,16 +60,16 @@ export interface LogSummary {
   lostLog: boolean;
 }
 
-/** For somebody else who reads the file. */
+/** How long a checkpoint waits for another reader of the file. */
 const readerWaitMs = 200;
-/** Entries looked up in one go. */
+/** Maximum number of entries located for one read. */
 const readEntriesMax = 1_024;
 
 export class LogFile {
   readonly database: Database.Database;
-  /** Newest corrupt position of each partition that has one; found while opening. */
+  /** Highest corrupt position of each affected partition, as detected on opening. */
   readonly corruptSeqs: ReadonlyMap<number, number>;
-  /** Transactions that changed something: each cost one fsync. */
+  /** Number of transactions that changed something, each of which cost one fsync. */
   commitCount = 0;
   private readonly state: LogState;
   private readonly tables: LogTables;
@@ -77,7 +77,7 @@ export class LogFile {
   private staged = false;
   private failed = false;
 
-  /** @throws ForeignStore, StoreLostData (a row about the store is corrupt), StorageFailure */
+  /** Opens the log. @throws ForeignStore, StoreLostData (a metadata row is corrupt), StorageFailure */
   constructor(source: Database.Database | string, options: LogFileOptions) {
     let opened: Database.Database | null = null;
     try {
@@ -133,29 +133,31 @@ export class LogFile {
     return this.state.position;
   }
 
-  /** A replica as the file has it: to be looked at only. */
+  /** Returns the replica's live state, which must not be modified. */
   replica(partition: number): Readonly<LogReplica> | undefined {
     return this.state.replica(partition);
   }
 
-  /** Slots that new blocks can be written over. */
+  /** Number of slots that new blocks can overwrite. */
   get freeSlots(): number {
     return this.state.freeSlots;
   }
 
-  /** Slots of entries that count, and of some that stand beside them. */
+  /** Number of slots in use: those of records with at least one live entry. */
   get keptSlots(): number {
     return this.state.keptSlots;
   }
 
-  /** Blocks written since it was asked for last. */
+  /** Returns the number of blocks written since the last call. */
   takeWrittenBlocks(): number {
     return this.state.takeWrittenBlocks();
   }
 
   /**
-   * One transaction, durable on return. With no room on the disk nothing is done and every result is `full`.
-   * @throws StorageFailure on any other error of the file: the process must end.
+   * Executes commands in one transaction that is durable on return. If the disk is full, nothing is applied
+   * and every result is `full`.
+   *
+   * @throws StorageFailure on any other I/O error. The process must then exit.
    */
   commit(commands: readonly LogCommand[]): LogResult[] {
     const { results, rows } = this.stage(commands);
@@ -163,17 +165,18 @@ export class LogFile {
   }
 
   /**
-   * Runs commands in memory. What they lead to is in the file once `rows` are written, here or by another
-   * connection; {@link settle} has to hear how that went before anything else is asked of the log. Until then
-   * the results are but a promise.
+   * Executes commands in memory, and returns the `rows` to write on this or another connection. The outcome
+   * of that write must be passed to {@link settle} before the log is used again. Until then the results are
+   * provisional.
    */
   stage(commands: readonly LogCommand[]): { results: LogResult[]; rows: LogRows } {
     return this.begin(() => commands.map((command) => execute(command, this.state)));
   }
 
   /**
-   * Durable on return, unless there is no room. @throws FileLocked: it can be tried again, here or by another
-   * connection; StorageFailure
+   * Writes staged rows. They are durable on return, unless the result is `full`.
+   *
+   * @throws FileLocked, after which the write can be retried on this or another connection; StorageFailure
    */
   write(rows: LogRows): 'done' | 'full' {
     try {
@@ -184,7 +187,7 @@ export class LogFile {
     }
   }
 
-  /** Answers whether what was staged holds; if it could not be written it is undone. */
+  /** Keeps the staged changes if they were written, and otherwise rolls them back. Returns true if kept. */
   settle(outcome: 'done' | 'full' | 'locked'): boolean {
     assert(this.staged, 'what is settled was staged');
     this.staged = false;
@@ -198,8 +201,9 @@ export class LogFile {
   }
 
   /**
-   * Counts this run and lists it, durably, and makes the store the worker's own. @throws StorageFailure also
-   * if there is no room: a run that is not counted may not answer.
+   * Durably increments the boot count, records this boot, and makes the worker the store's owner.
+   *
+   * @throws StorageFailure, even for a full disk, because a boot that is not recorded must not respond.
    */
   startRun({ worker, runId } = { worker: '', runId: '' }): void {
     const bootCount = this.store.bootCount + 1;
@@ -210,7 +214,7 @@ export class LogFile {
     });
   }
 
-  /** The last thing written by a run that ends in order. */
+  /** Records a clean shutdown. This must be the last write of a boot. */
   endRun(): void {
     this.change((state) => state.changeStore({ endedCleanly: true }));
   }
@@ -234,7 +238,9 @@ export class LogFile {
     }
   }
 
-  /** The records of up to `countMax` entries from `fromSeq` on; none if `fromSeq` is not in the log. */
+  /**
+   * Returns the records of up to `countMax` entries starting at `fromSeq`, or none if it is not in the log.
+   */
   locate(partition: number, fromSeq: number, countMax: number): RecordPlace[] {
     assert(!this.staged, 'a log is asked what it holds between two transactions');
     const replica = this.state.replica(partition);
@@ -243,8 +249,9 @@ export class LogFile {
   }
 
   /**
-   * Entries from `fromSeq` on, at most `bytesMax` bytes but at least one if it is there. @throws
-   * StorageFailure
+   * Returns entries starting at `fromSeq`, up to `bytesMax` bytes, but at least one if it exists.
+   *
+   * @throws StorageFailure
    */
   read(partition: number, fromSeq: number, bytesMax: number): Entry[] {
     try {
@@ -262,7 +269,9 @@ export class LogFile {
     });
   }
 
-  /** What a worker starts from. `applied` says how far the table of each partition is. */
+  /**
+   * Returns the state that a worker starts from. `applied` returns each partition's position in the table.
+   */
   recovered(
     applied: (partition: number) => number,
     appliedLogTime: (partition: number) => number = () => 0,
@@ -271,7 +280,7 @@ export class LogFile {
     const replicas = this.state.all().map((replica) => {
       const { partition, promisedEpoch, syncedEpoch, epochStarts, baseSeq, commitSeq } = replica;
       const { lostLog, acks } = replica;
-      // Rows that are left of one that was forgotten follow from nothing in the log.
+      // After the log was lost, the rows left in the table correspond to no log position.
       const [appliedSeq, leftSeq] = lostLog ? [0, applied(partition)] : [applied(partition), 0];
       const { lastSeq } = replica.places;
       const tail = this.readTo(partition, appliedSeq + 1, lastSeq);
@@ -309,7 +318,7 @@ export class LogFile {
   }
 
   /**
-   * All that was committed outlives a loss of power. @throws StorageFailure if the disk fails
+   * Ensures that all committed transactions survive a power loss. @throws StorageFailure if the disk fails.
    */
   makeDurable(): void {
     try {
@@ -326,9 +335,10 @@ export class LogFile {
 }
 
 /**
- * FULL is set on each connection: a database in WAL mode would come with NORMAL here, which syncs nothing on
- * commit. It holds for migrations; whoever writes afterwards syncs by itself (`log-sync.ts`). Checkpoints are
- * made by whoever owns the file, off the path of a commit.
+ * Configures a connection to the log file. `synchronous` is set to FULL explicitly, because in WAL mode it
+ * would default to NORMAL here, which does not sync on commit. That covers migrations, after which the writer
+ * syncs explicitly (`log-sync.ts`). Automatic checkpoints are disabled, so that the file's owner can run them
+ * outside the commit path.
  */
 export function configureLog(database: Database.Database, pagesMax?: number): void {
   database.pragma('journal_mode = WAL');
@@ -339,20 +349,20 @@ export function configureLog(database: Database.Database, pagesMax?: number): vo
   if (pagesMax !== undefined) database.pragma(`max_page_count = ${pagesMax}`);
 }
 
-/** All that was committed is in the file itself, and durable. @throws if somebody else has the file open */
+/** Checkpoints the entire WAL into the database file. @throws FileLocked if another process is reading it. */
 export function checkpointAll(database: Database.Database): void {
   if (!moveAll(database)) throw new FileLocked(`another process reads ${database.name}`);
 }
 
 /**
- * Whoever reads the file, as with the `sqlite3` tool, holds on to its write-ahead log, and a full disk has no
- * room to move it to: that is synced then.
+ * Makes all committed transactions durable by checkpointing the WAL. If a reader such as the `sqlite3` shell
+ * or a full disk prevents that, it syncs the WAL instead.
  */
 export function syncAll(database: Database.Database): void {
   if (!emptyWal(database)) syncWal(database);
 }
 
-/** Gives the room of the write-ahead log back; false if somebody reads the file, or the disk is full. */
+/** Checkpoints and truncates the WAL. Returns false if a reader prevents it or the disk is full. */
 export function emptyWal(database: Database.Database): boolean {
   const timeoutMs = database.pragma('busy_timeout', { simple: true }) as number;
   database.pragma(`busy_timeout = ${readerWaitMs}`);

@@ -1,4 +1,4 @@
-/** What goes back and forth between the log's adapter, its writing thread and its reading thread. */
+/** Messages between `LogStore` and the log's writer and reader threads. */
 import type { LogRows } from './log-rows.js';
 import type { RecordPlace } from './log-slots.js';
 
@@ -11,20 +11,20 @@ export interface LogThreadData {
   path: string;
 }
 
-/** One at a time. */
+/** A request to the writer thread. Only one may be outstanding at a time. */
 export type LogWriterRequest =
   | { type: 'commit'; rows: LogRows }
-  /** What the reading thread has left of a checkpoint, with no commit in between. */
+  /** Completes the reader thread's checkpoint, with no concurrent commit. */
   | { type: 'finishCheckpoint' };
 
 export type LogWriterReply =
   | { type: 'committed'; outcome: 'done' | 'full' | 'locked'; ms: number }
-  /** `isAll`: the write-ahead log begins anew. */
+  /** `isAll` is true if the entire WAL was checkpointed, so that it is reset. */
   | { type: 'checkpointed'; isAll: boolean };
 
 export type LogReaderRequest =
   | { type: 'read'; id: number; partition: number; fromSeq: number; places: RecordPlace[]; bytesMax: number }
-  /** As much as can be moved while commits go on. */
+  /** Checkpoints as much of the WAL as possible without blocking commits. */
   | { type: 'checkpoint' };
 
 export type LogReaderReply = { type: 'entries'; id: number; packed: ArrayBuffer } | { type: 'checkpointed' };

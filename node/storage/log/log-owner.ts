@@ -1,4 +1,4 @@
-/** The log's `owner` and `runs` tables: the worker that owns the store, and its latest starts. */
+/** The log's `owner` and `runs` tables: the worker that owns the store, and its latest boots. */
 import type Database from 'better-sqlite3';
 import type { StoreRun } from '../../../core/protocol/log-command.js';
 import { holds } from '../../../core/rules.js';
@@ -8,16 +8,16 @@ import { StoreLostData, ForeignStore } from '../storage-error.js';
 export interface OwnerRow {
   /** '' until a worker has claimed the store. */
   worker: string;
-  /** Where it was last confirmed by its controller; '' if it never was. */
+  /** ID of the deployment whose controller last confirmed the store, or '' if none has. */
   home: string;
-  /** Transactions that changed a promise or a synced epoch: part of the store's position. */
+  /** Number of transactions that changed a promise or a synced epoch. It is part of the store's position. */
   changes: number;
 }
 
 export type OwnerColumns = [worker: string, home: string, changes: number, checksum: number];
 export type RunColumns = [bootCount: number, runId: string, begunAt: number, checksum: number];
 
-/** Runs that a store lists: the newest. */
+/** Number of latest boots that a store retains. */
 export const runsMax = 64;
 
 export function ownerColumns({ worker, home, changes }: OwnerRow): OwnerColumns {
@@ -41,7 +41,7 @@ export class LogOwner {
     this.forgetRunStatement = database.prepare<[number]>('DELETE FROM runs WHERE boot_count <= ?');
   }
 
-  /** Inside a transaction. */
+  /** Writes the rows that are not null. Must be called inside a transaction. */
   write(owner: OwnerColumns | null, run: RunColumns | null): void {
     if (owner !== null) this.ownerStatement.run(...owner);
     if (run === null) return;
@@ -49,7 +49,7 @@ export class LogOwner {
     this.forgetRunStatement.run(run[0] - runsMax);
   }
 
-  /** @throws StoreLostData if the row is corrupt */
+  /** Returns the owner row. @throws StoreLostData if it is corrupt. */
   owner(): OwnerRow {
     const sql = 'SELECT worker, home, changes, checksum FROM owner';
     const found = this.database.prepare<[], OwnerColumns>(sql).raw().get();
@@ -61,7 +61,7 @@ export class LogOwner {
     return { worker, home, changes };
   }
 
-  /** Returns the runs, oldest first. Corrupt rows are omitted. */
+  /** Returns the recorded boots, oldest first. Corrupt rows are omitted. */
   runs(): StoreRun[] {
     const rows = this.database.prepare<[], RunColumns>('SELECT * FROM runs ORDER BY boot_count').raw().all();
     return rows

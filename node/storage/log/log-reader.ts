@@ -1,7 +1,7 @@
 /**
- * The log's reading thread: entries for replicas that catch up, and the bulk of each checkpoint, on a
- * connection of its own, so that neither holds up a commit. Which records to read it is told, since where
- * entries stand is known in memory alone.
+ * The log's reader thread. It reads entries for replicas that are catching up and performs most of each
+ * checkpoint, on its own connection so that neither delays a commit. Requests list the records to read,
+ * because the index of entries exists only in the main thread's memory.
  */
 import { parentPort, workerData } from 'node:worker_threads';
 import Database from 'better-sqlite3';
@@ -13,7 +13,7 @@ import { failureMessage } from '../storage-worker.js';
 
 const { path } = workerData as LogThreadData;
 const database = new Database(path, { fileMustExist: true });
-// What it syncs in a checkpoint depends on this too.
+// This setting also determines which syncs a checkpoint performs.
 database.pragma('synchronous = FULL');
 database.pragma('cache_size = -2048');
 const records = new LogRecordReader(database);
@@ -33,7 +33,7 @@ function reply(message: LogReaderReply, transferred: ArrayBuffer[] = []): void {
   parentPort?.postMessage(message, transferred);
 }
 
-/** As far as it goes without waiting for anyone. With no room on the disk the frames stay where they are. */
+/** Checkpoints as much as possible without blocking. If the disk is full, the frames stay in the WAL. */
 function checkpoint(): void {
   try {
     database.pragma('wal_checkpoint(PASSIVE)');

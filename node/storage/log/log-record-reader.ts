@@ -1,6 +1,5 @@
 /**
- * Reads entries out of records, each proved by its checksum. Used by the writer's own connection and by the
- * reading thread.
+ * Reads entries from log records and verifies their checksums. Used by both `LogFile` and the reader thread.
  */
 import type Database from 'better-sqlite3';
 import { parseEntry } from '../../../core/protocol/entry.js';
@@ -16,7 +15,7 @@ interface FoundRecord {
   place: RecordPlace;
   head: BlockHead;
   items: BlockItem[];
-  /** Those that were read so far, by their pieces. */
+  /** The blocks read so far, by piece index. */
   blocks: Map<number, Uint8Array>;
 }
 
@@ -28,9 +27,10 @@ export class LogRecordReader {
   }
 
   /**
-   * Entries of a partition in the records at `places`, which hold the positions from `fromSeq` on; at most
-   * `bytesMax` bytes, but at least one. Ends early where a record is no longer there. @throws StorageFailure
-   * if an entry is corrupt.
+   * Returns a partition's entries starting at `fromSeq` from the records in `places`: up to `bytesMax` bytes,
+   * but at least one entry. Stops early at a record that has been overwritten.
+   *
+   * @throws StorageFailure if an entry is corrupt.
    */
   read(partition: number, fromSeq: number, places: readonly RecordPlace[], bytesMax: number): Entry[] {
     const entries: Entry[] = [];
@@ -52,7 +52,7 @@ export class LogRecordReader {
     return entries;
   }
 
-  /** Null if it was written over meanwhile. */
+  /** Reads a record's first block. Returns null if it has been overwritten in the meantime. */
   private find(place: RecordPlace): FoundRecord | null {
     const found = this.block(place, 0);
     if (found === null) return null;
@@ -69,7 +69,9 @@ export class LogRecordReader {
     return block === undefined || head?.record !== record || head.piece !== piece ? null : { block, head };
   }
 
-  /** A copy: a view would keep whole blocks in memory. Null if a piece of it is gone. */
+  /**
+   * Returns a copy of an entry's bytes, since a view would retain entire blocks, or null if a piece is gone.
+   */
   private bytesOf({ place, head, blocks }: FoundRecord, item: BlockItem): Uint8Array | null {
     const bytes = entryBytes(head, item, (piece) => {
       const block = blocks.get(piece) ?? this.block(place, piece)?.block ?? null;

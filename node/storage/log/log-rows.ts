@@ -1,12 +1,13 @@
 /**
- * What one transaction of the log writes, row by row: gathered in memory while its commands run, then written
- * in one go by whoever commits it, on this thread or on another. Plain data that can be posted; no decisions.
+ * The rows that one log transaction writes. They are collected in memory while its commands execute, and then
+ * written together on the main thread or the writer thread. They are plain data that can be posted between
+ * threads.
  */
 import { oldestFormat } from '../../../core/ring/data-format.js';
 import type { PeerColumns, ReplicaColumns, StoreColumns } from './log-columns.js';
 import type { OwnerColumns, RunColumns } from './log-owner.js';
 
-/** A slot that is new, or one that is written over. */
+/** A block to insert into a new slot, or to write over an existing one. */
 export interface SlotRow {
   slot: number;
   isNew: boolean;
@@ -14,17 +15,17 @@ export interface SlotRow {
 }
 
 export interface LogRows {
-  /** The newest of the entries in its slots, and what the ring in it allows. */
+  /** The highest data format required by the entries or the ring in this transaction. */
   dataFormat: number;
-  /** In the order of writing: a slot may be written more than once. */
+  /** Blocks in write order. A slot may occur more than once. */
   slots: SlotRow[];
-  /** Partitions whose replicas are removed; before those that are saved. */
+  /** Partitions whose replica rows are deleted, before `replicas` is written. */
   gone: number[];
   replicas: ReplicaColumns[];
   peerRuns: PeerColumns[];
   store: StoreColumns | null;
   owner: OwnerColumns | null;
-  /** The run that begins. */
+  /** The boot to record, if the worker is starting. */
   run: RunColumns | null;
 }
 
@@ -33,7 +34,7 @@ export function noRows(): LogRows {
   return { dataFormat: oldestFormat, ...lists, store: null, owner: null, run: null };
 }
 
-/** There is nothing to commit. */
+/** Returns whether there is nothing to write. */
 export function isEmpty({ slots, gone, replicas, peerRuns, store, owner, run }: LogRows): boolean {
   const rows = slots.length + gone.length + replicas.length + peerRuns.length;
   return rows === 0 && store === null && owner === null && run === null;

@@ -1,7 +1,7 @@
 /**
- * What each command means and when it is refused: the checks of promise, epoch and contiguity, made inside
- * the log's transaction by its one writer. A refused command changes nothing; the others of the transaction
- * go on.
+ * Executes log commands. The checks of promise, epoch and contiguity run inside the transaction, on the log's
+ * single writer. A rejected command changes nothing, and does not affect the other commands of the
+ * transaction.
  */
 import { unreachable } from '../../../core/assert.js';
 import { holds } from '../../../core/rules.js';
@@ -15,7 +15,7 @@ export interface LogReplica extends ReplicaRow {
   places: EntryPlaces;
 }
 
-/** The changes that a transaction can make; all of them are undone if it does not commit. */
+/** The changes that a transaction can make. All are rolled back if it does not commit. */
 export interface LogTransaction {
   replica(partition: number): LogReplica | undefined;
   create(partition: number): LogReplica;
@@ -23,7 +23,7 @@ export interface LogTransaction {
   append(replica: LogReplica, entries: readonly Entry[]): void;
   cutAfter(replica: LogReplica, seq: number): void;
   trimThrough(replica: LogReplica, seq: number): void;
-  /** Removes all entries; the next one comes after `afterSeq`. */
+  /** Removes all entries. The next entry will be `afterSeq + 1`. */
   empty(replica: LogReplica, afterSeq: number): void;
   erase(replica: LogReplica): void;
   keepRing(version: number, bytes: Uint8Array): void;
@@ -35,7 +35,10 @@ export interface LogTransaction {
 type CommandOf<T extends LogCommand['type']> = Extract<LogCommand, { type: T }>;
 
 const done: LogResult = { status: 'done' };
-/** Remembered acknowledgements of one partition: voters past and present, the newest kept. */
+/**
+ * Maximum number of acknowledgements recorded per partition, for past and present voters. The latest are
+ * kept.
+ */
 const acksMax = 32;
 
 function refused(reason: string): LogResult {
@@ -80,8 +83,8 @@ function belowPromise(replica: LogReplica | undefined, epoch: number): boolean {
 }
 
 /**
- * Entries must follow each other and `lastSeq`. Where the rule is broken on purpose, gaps alone are let
- * through.
+ * Returns whether the entries continue contiguously from `lastSeq`. With `contiguous-prefix` disabled for
+ * mutation testing, gaps are accepted but overlaps are not.
  */
 function follows(lastSeq: number, entries: readonly Entry[]): boolean {
   let previous = lastSeq;
@@ -118,7 +121,7 @@ function sync(command: CommandOf<'sync'>, log: LogTransaction): LogResult {
   if (belowPromise(found, epoch)) return refused(`promised ${found?.promisedEpoch ?? 0}`);
   const start = copy === null ? cutTo : copy.atSeq;
   if (found !== undefined && epoch <= found.syncedEpoch && holds('no-cut-within-synced-epoch')) {
-    // A copy may replace the table within the epoch, if the log that follows it ends no earlier than before.
+    // A snapshot may replace the table within the same epoch, provided that the log does not become shorter.
     const cutsNothing = copy !== null && start + entries.length >= found.places.lastSeq;
     if (epoch < found.syncedEpoch || !cutsNothing) return refused(`synced in ${found.syncedEpoch}`);
   }
@@ -193,7 +196,7 @@ function loseLog({ partition }: CommandOf<'loseLog'>, log: LogTransaction): LogR
   return done;
 }
 
-/** Leaves the promise alone. */
+/** Removes a replica's entries and resets its state, except for its promise. */
 function clear(replica: LogReplica, log: LogTransaction): void {
   log.empty(replica, 0);
   log.change(replica, {

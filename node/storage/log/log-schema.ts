@@ -1,12 +1,15 @@
 /**
- * Schema of the log file. `log` has no index but its rowid, and blocks of one size (`log-block.ts`); the
- * places of a partition's entries are kept in memory. The view `entries` takes blocks and entries apart in
- * SQL, so that any sqlite3 tool shows keys and values; nothing in the program reads it.
+ * Schema of the log file. The `log` table holds fixed-size blocks (`log-block.ts`) and has no index besides
+ * its rowid, because entries are indexed in memory. The `entries` view decodes blocks and entries in SQL, so
+ * that any SQLite tool can show keys and values. Kvorum itself never reads the view.
  */
 import { blockBytes, blockFormat, headBytes, itemBytes } from './log-block.js';
 import type { Migration, View } from '../schema-migration.js';
 
-/** A number of so many bytes in a blob, each found as its place in a blob of all 256. `at` counts from 1. */
+/**
+ * Returns SQL that decodes a big-endian integer from a blob, starting at the one-based offset `at`. Each byte
+ * is converted by finding its position in a blob of all 256 values.
+ */
 function numberAt(blob: string, at: string | number, bytes: number): string {
   const parts = Array.from({ length: bytes }, (_, index) => {
     const byte = `(instr((SELECT bytes FROM byte_values), substr(${blob}, ${at} + ${index}, 1)) - 1)`;
@@ -15,7 +18,7 @@ function numberAt(blob: string, at: string | number, bytes: number): string {
   return `(${parts.join(' + ')})`;
 }
 
-/** One byte of an entry as a number. */
+/** Returns SQL that decodes one byte of an entry. */
 function byteAt(at: number): string {
   return `(instr((SELECT bytes FROM byte_values), substr(entry, ${at}, 1)) - 1)`;
 }
@@ -37,14 +40,14 @@ const entryColumns = `SELECT partition, seq, epoch, kind, created,
   length(entry) AS entry_bytes
 FROM parts ORDER BY partition, seq`;
 
-/** Where an item's field begins. Items lie at the end of a block, the first one last. */
+/** Returns SQL for the offset of an item's field. Items are stored backwards from the end of the block. */
 function itemField(offset: number): string {
   return `(${blockBytes + 1 + offset} - (item + 1) * ${itemBytes})`;
 }
 
 const itemBytesText = numberAt('block', itemField(3), 4);
 
-/** An entry of a multi-block record. `whole` is the concatenation of the record's blocks. */
+/** SQL for an entry of a multi-block record. `whole` is the concatenation of the record's blocks. */
 const inPieces = `substr(whole, at - ${headBytes}, ${itemBytesText})`;
 
 const entriesViewSql = `CREATE VIEW entries AS

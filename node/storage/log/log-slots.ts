@@ -1,41 +1,44 @@
 /**
- * The rows of the log's table as slots, each with room for one block: new blocks are written over those that
- * nobody needs, so that a commit changes their pages and no others, and nothing is ever removed. Entries go
- * on filling the open block from commit to commit until it is full. From the first large entry of a
- * transaction on, they follow each other in a run of blocks instead, which is written with that transaction.
+ * Allocates the rows of the `log` table as slots of one block each. New blocks overwrite unused ones, so a
+ * commit changes only their pages, and no row is ever deleted.
  *
- * A record is kept until none of its entries counts; then its slots are free, the newest first in use again,
- * since SQLite has their pages at hand. What is free stands in memory alone: opening finds it out.
+ * Entries are added to the open block across commits until it is full. From the first large entry of a
+ * transaction on, entries go into a multi-block record instead, which is completed with that transaction.
+ *
+ * A record is retained until it has no live entries. Its slots are then reused in LIFO order, because SQLite
+ * still has their pages cached. The free list exists only in memory, and is rebuilt on opening.
  */
 import { assert } from '../../../core/assert.js';
 import type { Entry } from '../../../core/protocol/entry.js';
 import { BlockBuilder, cutItems, isLarge, RunBuilder } from './log-block.js';
 import type { SlotRow } from './log-rows.js';
 
-/** Above the number of entries in any record. */
+/** Exclusive upper bound of the number of entries in a record. */
 const itemsBound = 256;
 
-/** Stands for the slot of a piece that is lost; slots are numbered from 1. */
+/** Sentinel for the slot of a missing piece. Real slots are numbered from 1. */
 export const missingSlot = 0;
 
 interface LogRecord {
-  /** One for each piece. */
+  /** The slot of each piece. */
   slots: number[];
-  /** Entries in it that count. */
+  /** Number of live entries. */
   live: number;
 }
 
-/** As much as a reader has to know. */
+/** The location of a record, as needed by a reader. */
 export interface RecordPlace {
   record: number;
   slots: readonly number[];
 }
 
-/** Where slots are kept. */
+/** Storage for slots. */
 export interface SlotStore {
-  /** As the transaction under way has left it. */
+  /** Returns a slot's block, including changes made by the current transaction. */
   block(slot: number): Uint8Array | undefined;
-  /** With this transaction; what is handed over is not changed before it has ended. */
+  /**
+   * Writes a block with the current transaction. The block must not change until the transaction has ended.
+   */
   save(row: SlotRow): void;
 }
 
@@ -47,9 +50,9 @@ interface NewestRecord {
 interface OpenBlock {
   record: number;
   slot: number;
-  /** Since it was last written. */
+  /** Whether entries were added since the block was last written. */
   isChanged: boolean;
-  /** It was there before this transaction. */
+  /** Whether the block existed before the current transaction. */
   isOlder: boolean;
 }
 
@@ -60,23 +63,25 @@ export class LogSlots {
   private nextRecord = 1;
   private writtenBlocks = 0;
   private open: OpenBlock | null = null;
-  /** Of the open block. */
+  /** Builder of the open block. */
   private readonly builder = new BlockBuilder();
-  /** What the transaction under way has begun; there is no open block then. */
+  /**
+   * The multi-block record being built by the current transaction. While it is set, there is no open block.
+   */
   private run: { number: number; record: LogRecord } | null = null;
   private readonly runBuilder = new RunBuilder();
-  /** Of the transaction under way. */
+  /** Undo state of the current transaction: the records it started and the free slots it took. */
   private readonly begun: number[] = [];
   private readonly taken: number[] = [];
   private slotCountBefore = 0;
   private grownRecord: { record: LogRecord; live: number } | null = null;
-  /** The newest record in the file and its entries, and the same with the transaction under way. */
+  /** The latest committed record and its entry count. `newestWritten` includes the current transaction. */
   private newest: NewestRecord = { record: 0, items: 0 };
   private newestWritten = this.newest;
 
   constructor(private readonly store: SlotStore) {}
 
-  /** Only while opening: a record that is in the file, with its entries that count. */
+  /** Registers a record found in the file, with its number of live entries. Call it only while opening. */
   found(record: number, slots: number[], live: number): void {
     if (live > 0) this.records.set(record, { slots, live });
     else this.reclaim(slots);
@@ -89,19 +94,19 @@ export class LogSlots {
     for (const slot of slots) if (slot !== missingSlot) this.free.push(slot);
   }
 
-  /** Only while opening: numbers that are used, or were. */
+  /** Registers a record number that is or was in use. Call it only while opening. */
   seen(record: number): void {
     this.nextRecord = Math.max(this.nextRecord, record + 1);
   }
 
-  /** Only while opening: the first block of a record that is in the file, whether it counts or not. */
+  /** Registers the first block of a record in the file, whether live or not. Call it only while opening. */
   foundBlock(record: number, items: number): void {
     if (record > this.newest.record) this.newest = this.newestWritten = { record, items };
   }
 
   /**
-   * Grows with every transaction that adds entries, also over restarts, and never falls: the newest block is
-   * only written over by a newer one.
+   * A value that increases with every transaction that adds entries, even across restarts. It never
+   * decreases, because the latest block is only overwritten by a later one.
    */
   get position(): number {
     return this.newest.record * itemsBound + this.newest.items;
@@ -115,7 +120,7 @@ export class LogSlots {
     return this.slotCount - this.free.length;
   }
 
-  /** Since it was asked for last. */
+  /** Returns the number of blocks written since the last call. */
   takeWrittenBlocks(): number {
     const written = this.writtenBlocks;
     this.writtenBlocks = 0;
@@ -129,13 +134,14 @@ export class LogSlots {
   }
 
   /**
-   * Not above the record of any entry added from now on, and above that of all before if there is none open.
+   * Lower bound of the record numbers of all future entries. If no record is open, it is also greater than
+   * those of all earlier entries.
    */
   get next(): number {
     return this.run?.number ?? this.open?.record ?? this.nextRecord;
   }
 
-  /** Answers the record that it is in. It is in the file after {@link write}. */
+  /** Adds an entry and returns its record number. It reaches the file only after {@link write}. */
   add(partition: number, entry: Entry): number {
     if (this.run !== null && !this.runBuilder.fits(entry)) this.endRun();
     if (this.run !== null || isLarge(entry)) return this.addToRun(partition, entry);
@@ -181,7 +187,7 @@ export class LogSlots {
     }
   }
 
-  /** What is added after it is in records that are new. */
+  /** Closes the open record, so that later entries go into new records. */
   close(): void {
     this.write();
     this.open = null;
@@ -212,7 +218,7 @@ export class LogSlots {
     return this.slotCount;
   }
 
-  /** Entries of the partition after `seq`, which are in these records, count no more; in the file. */
+  /** Flags the partition's entries after `seq`, which are in `records`, as truncated in the file. */
   cut(records: readonly number[], partition: number, seq: number): void {
     this.close();
     for (const record of new Set(records)) {
@@ -226,8 +232,8 @@ export class LogSlots {
   }
 
   /**
-   * One entry of each of these records, which may be named several times, counts no more. To be called after
-   * the transaction.
+   * Releases one live entry per occurrence of a record number, and frees records without live entries. Call
+   * it only after the transaction has committed.
    */
   release(records: readonly number[]): void {
     for (const number of records) {
@@ -241,7 +247,7 @@ export class LogSlots {
     }
   }
 
-  /** Before the transaction commits. */
+  /** Adds the pending blocks to the transaction. Call it before committing. */
   write(): void {
     this.endRun();
     if (this.open?.isChanged !== true) return;
@@ -255,7 +261,7 @@ export class LogSlots {
     this.store.save({ slot, isNew: slot > this.slotCountBefore, block });
   }
 
-  /** The transaction has committed. */
+  /** Makes the changes permanent after the transaction has committed. */
   keep(): void {
     this.newest = this.newestWritten;
     this.builder.recycle();
@@ -267,7 +273,8 @@ export class LogSlots {
   }
 
   /**
-   * The transaction did not commit: the file is as before, and what it holds of the open block is left so.
+   * Rolls back a transaction that did not commit. The open block is closed with the content that the file
+   * has.
    */
   revert(): void {
     this.newestWritten = this.newest;

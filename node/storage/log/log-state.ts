@@ -1,7 +1,7 @@
 /**
- * What the log file holds, kept in memory beside it: replicas, where their entries stand, the row of the
- * store. A transaction changes this first and leaves the rows that are to be written; `keep` once they are,
- * `revert` if they could not be.
+ * In-memory state of the log file: the replicas, the index of their entries, and the store row. A transaction
+ * changes this state first and collects the rows to write. Call `keep` once they are written, or `revert` if
+ * the write failed.
  */
 import { holds } from '../../../core/rules.js';
 import { entryFormatOf } from '../../../core/protocol/entry.js';
@@ -23,30 +23,32 @@ import { LogSlots, missingSlot } from './log-slots.js';
 import type { RecordPlace } from './log-slots.js';
 import { StoreLostData } from '../storage-error.js';
 
-/** Entries let go of after one transaction: a long log at once would hold up everything else. */
+/**
+ * Maximum number of entries released per transaction. Releasing a long log at once would block other work.
+ */
 const releasedMax = 20_000;
-/** A longer gap than this between two entries is no gap but corruption. */
+/** A gap between two entries that is longer than this can only be corruption. */
 const gapMax = 1_000_000;
 
 export type IsSound = (entry: Uint8Array, epoch: number, seq: number) => boolean;
 
 export class LogState implements LogTransaction {
-  /** The transaction under way has changed something. */
+  /** Whether the current transaction has changed anything. */
   changed = false;
-  /** Bytes of each partition's entries, when the file was opened. */
+  /** Size of each partition's entries when the file was opened. */
   readonly bytesFound = new Map<number, number>();
   private readonly replicas = new Map<number, LogReplica>();
   private readonly slots: LogSlots;
-  /** Of the transaction under way. */
+  /** Rows to be written by the current transaction. */
   private rows: LogRows = noRows();
   private storeChanged = false;
   private ownerBefore: OwnerRow | null = null;
   private positionKept = 0;
-  /** Replicas that the transaction changed, as they were. */
+  /** Original state of the replicas that the current transaction has changed. */
   private readonly saved = new Map<LogReplica, LogReplica>();
   private undo: (() => void)[] = [];
   private afterwards: (() => readonly number[])[] = [];
-  /** Records of entries that count no more, each as often as it has such entries; the oldest first. */
+  /** Queue of the record numbers of dead entries, with one occurrence per entry, oldest first. */
   private readonly toRelease: (readonly number[])[] = [];
 
   constructor(
@@ -69,14 +71,14 @@ export class LogState implements LogTransaction {
   }
 
   /**
-   * Grows with every transaction that adds entries or changes a promise or a synced epoch, and never falls:
-   * an older image of the file is below it. Of what is durable.
+   * The durable position of the store. It increases with every transaction that adds entries or changes a
+   * promise or a synced epoch, and never decreases, so a stale copy of the file has a lower one.
    */
   get position(): number {
     return this.positionKept;
   }
 
-  /** Slots that new blocks can be written over. */
+  /** Number of slots that new blocks can overwrite. */
   get freeSlots(): number {
     return this.slots.freeCount;
   }
@@ -85,7 +87,7 @@ export class LogState implements LogTransaction {
     return this.slots.keptCount;
   }
 
-  /** Since it was asked for last; those of a transaction that did not commit too. */
+  /** Returns the number of blocks written since the last call, including those of failed transactions. */
   takeWrittenBlocks(): number {
     return this.slots.takeWrittenBlocks();
   }
@@ -99,8 +101,10 @@ export class LogState implements LogTransaction {
   }
 
   /**
-   * Takes what a file holds; tells of every entry that is not where it belongs, or whose bytes `isSound`
-   * denies. @throws StoreLostData if it cannot be told whose entries are lost
+   * Loads the state from the file. Returns the highest corrupt position of each partition that has an entry
+   * which is out of sequence or rejected by `isSound`.
+   *
+   * @throws StoreLostData if lost entries cannot be attributed to a partition.
    */
   load(isSound: IsSound | null): Map<number, number> {
     for (const row of this.tables.replicas()) {
@@ -115,14 +119,14 @@ export class LogState implements LogTransaction {
   }
 
   /**
-   * By record: its slots, in the order of its pieces. What fits into one block and has nothing that counts is
-   * free right away: of a file that once was large, that is most.
+   * Scans the file and returns each record's slots in piece order. Single-block records without live entries
+   * are freed immediately, since they make up most of a file that was once large.
    */
   private findRecords(): Map<number, number[]> {
     const records = new Map<number, number[]>();
     let slotsBefore = 0;
     for (const [slot, block] of this.tables.slots()) {
-      // Slots are numbered without gaps: a number that is corrupt would have another slot written over.
+      // Slots are numbered consecutively. A corrupt number would cause another slot to be overwritten.
       if (slot !== slotsBefore + 1) throw new StoreLostData(`slot ${slotsBefore + 1} of the log is missing`);
       slotsBefore = slot;
       const head = readHead(block);
@@ -144,7 +148,7 @@ export class LogState implements LogTransaction {
     return records;
   }
 
-  /** The replica whose log the entry is part of; null if it counts no more. */
+  /** Returns the replica whose log contains the entry, or null if the entry is dead. */
   private owner(record: number, { partition, isCut, seq }: BlockItem): LogReplica | null {
     const replica = this.replicas.get(partition);
     if (replica === undefined || isCut) return null;
@@ -158,7 +162,7 @@ export class LogState implements LogTransaction {
     corruptSeqs: Map<number, number>,
   ): void {
     const slots = Array.from(pieces, (slot) => slot ?? missingSlot);
-    // Of a record that nobody needed, some pieces may be overwritten.
+    // Some pieces of a dead record may already have been overwritten.
     if (pieces[0] === undefined) return this.slots.found(record, slots, 0);
     const blocks = slots.map((slot) => this.tables.block(slot) ?? null);
     const first = blocks[0] ?? new Uint8Array(0);
@@ -176,14 +180,14 @@ export class LogState implements LogTransaction {
       const found = place(replica.places, record, seq);
       if (found !== 'nowhere') live += 1;
       if (found !== 'next') markCorrupt(Math.max(seq, replica.places.lastSeq));
-      // Beside a piece that is lost, what lies in others is not.
+      // A missing piece affects only the entries that are stored in it.
       const bytes = entryBytes(head, item, (piece) => blocks[piece] ?? null);
       if (bytes === null || isSound?.(bytes, epoch, seq) === false) markCorrupt(seq);
     }
     this.slots.found(record, slots, live);
   }
 
-  /** Where the entries of a replica from `fromSeq` on are, for up to `countMax` of them. */
+  /** Returns the records of up to `countMax` entries of a replica, starting at `fromSeq`. */
   locate({ places }: LogReplica, fromSeq: number, countMax: number): RecordPlace[] {
     return [...new Set(places.from(fromSeq, countMax))].map((record) => this.slots.place(record));
   }
@@ -258,7 +262,7 @@ export class LogState implements LogTransaction {
   empty(replica: LogReplica, afterSeq: number): void {
     const old = replica.places;
     this.save(replica);
-    // What it had is told apart from what it gets by the record alone: positions may begin anew.
+    // Positions may restart, so only the record number distinguishes new entries from old ones.
     this.slots.close();
     replica.places = new EntryPlaces(afterSeq);
     replica.baseSeq = afterSeq;
@@ -275,13 +279,16 @@ export class LogState implements LogTransaction {
   }
 
   keepRing(version: number, bytes: Uint8Array): void {
-    // Its own copy, whatever memory these are a part of: it is written again with every change of the row.
+    // Copy the bytes, which may be a view into another buffer. They are rewritten with every change of the
+    // row.
     if (version <= this.storeRow.ringVersion) return;
     this.rows.dataFormat = Math.max(this.rows.dataFormat, formatOfPayload(bytes));
     this.changeStore({ ringVersion: version, ring: new Uint8Array(bytes) });
   }
 
-  /** Always writes: it also finds out whether the disk takes anything again. */
+  /**
+   * Persists the lease duration. It always writes, because it also probes whether the disk accepts writes.
+   */
   keepLease(leaseMs: number): void {
     if (leaseMs > this.storeRow.leaseMs) this.changeStore({ leaseMs });
     else this.changeOwner({});
@@ -315,7 +322,7 @@ export class LogState implements LogTransaction {
     this.changed = true;
   }
 
-  /** All that the commands of the transaction have changed: to be written, then kept or reverted. */
+  /** Returns the rows that the transaction has changed. Write them, then call `keep` or `revert`. */
   finish(): LogRows {
     this.slots.write();
     for (const replica of this.saved.keys()) {
@@ -366,8 +373,8 @@ export class LogState implements LogTransaction {
 }
 
 /**
- * Whether the entry is the next one of its partition, one after a gap, or one for which there is no place.
- * Gaps are no corruption where they were let in on purpose.
+ * Adds a loaded entry to the index. Returns `next` if it is in sequence, `later` if it follows a gap, and
+ * `nowhere` if it cannot be indexed. With `contiguous-prefix` disabled, a gap is not treated as corruption.
  */
 function place(places: EntryPlaces, record: number, seq: number): 'next' | 'later' | 'nowhere' {
   const expected = places.lastSeq + 1;

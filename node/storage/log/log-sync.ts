@@ -1,25 +1,24 @@
 /**
- * Makes what a connection has committed to the log durable, with `fdatasync(2)` of its write-ahead log.
+ * Makes a connection's commits to the log durable by calling `fdatasync(2)` on its WAL.
  *
- * SQLite can do that itself (`synchronous = FULL`), with `fsync`, which also makes durable when the file was
- * last changed. A file system with a journal, as ext4 on most machines, commits that journal for it after
- * almost every transaction: more writes, one more flush of the disk, and most of the waiting. So the
- * connection is set to NORMAL, which leaves out this one sync and no other: SQLite syncs the write-ahead log
- * when it begins it anew and before it moves any of it into the file.
+ * With `synchronous = FULL`, SQLite would use `fsync`, which also persists the modification time. A
+ * journaling file system such as ext4 then commits its journal after almost every transaction, which adds
+ * writes, another disk flush and most of the latency. The connection therefore uses NORMAL, which omits only
+ * this sync: SQLite still syncs the WAL when it resets it and before a checkpoint.
  */
 import { closeSync, fdatasyncSync, fsyncSync, openSync, realpathSync } from 'node:fs';
 import path from 'node:path';
 import type Database from 'better-sqlite3';
 
 export class LogSync {
-  /** Descriptor of the write-ahead log, which is there from the first transaction on. */
+  /** File descriptor of the WAL, opened lazily because the WAL exists only after the first transaction. */
   private file: number | null = null;
 
   constructor(private readonly database: Database.Database) {
     database.pragma('synchronous = NORMAL');
   }
 
-  /** All that was committed is durable on return. @throws whatever the file system says: the disk failed */
+  /** Makes all committed transactions durable. @throws The file system's error if the disk fails. */
   run(): void {
     if (this.database.memory) return;
     this.file ??= openWal(this.database);
@@ -32,7 +31,7 @@ export class LogSync {
   }
 }
 
-/** Once, for whoever does not write. @throws whatever the file system says: the disk failed */
+/** Syncs the WAL once, for callers without a `LogSync`. @throws The file system's error if the disk fails. */
 export function syncWal(database: Database.Database): void {
   const file = openWal(database);
   try {
@@ -43,11 +42,11 @@ export function syncWal(database: Database.Database): void {
 }
 
 function openWal(database: Database.Database): number {
-  // Beside the file itself, as SQLite has it, where the log's name is but a link.
+  // If the log is a symbolic link, SQLite puts the WAL next to the link's target.
   const name = `${realpathSync(database.name)}-wal`;
   const folder = openSync(path.dirname(name), 'r');
   try {
-    // The file itself may be new.
+    // Sync the directory, because the WAL file may be new.
     fsyncSync(folder);
   } finally {
     closeSync(folder);

@@ -1,4 +1,4 @@
-/** The log file's tables: prepared statements, and one transaction that writes rows. No decisions here. */
+/** SQL access to the log file's tables: prepared statements, and the transaction that writes staged rows. */
 import type Database from 'better-sqlite3';
 import { AssertionError, assert } from '../../../core/assert.js';
 import type { PeerRun } from '../../../core/protocol/log-command.js';
@@ -61,9 +61,11 @@ export class LogTables {
   }
 
   /**
-   * One transaction, durable on return; none if there is nothing to write. `full`: no room on the disk, and
-   * the file is as before. @throws FileLocked if another process is writing, and nothing was done;
-   * StorageFailure on any other error: the process must end.
+   * Writes the rows in one transaction that is durable on return, or does nothing if there are none. Returns
+   * `full`, with the file unchanged, if the disk is full.
+   *
+   * @throws FileLocked if another process is writing. Nothing was changed.
+   * @throws StorageFailure on any other error. The process must then exit.
    */
   commit(rows: LogRows): 'done' | 'full' {
     if (isEmpty(rows)) return 'done';
@@ -111,7 +113,7 @@ export class LogTables {
     }
   }
 
-  /** Before the database itself is closed. */
+  /** Closes the WAL descriptor. Call it before closing the database. */
   close(): void {
     this.sync.close();
   }
@@ -120,7 +122,7 @@ export class LogTables {
     return this.blockStatement.get(slot);
   }
 
-  /** All slots, one at a time; nothing may be written meanwhile. */
+  /** Iterates over all slots in order. Nothing may be written during the iteration. */
   slots(): IterableIterator<[slot: number, block: Uint8Array]> {
     return this.database
       .prepare<[], [number, Uint8Array]>('SELECT slot, block FROM log ORDER BY slot')
@@ -128,7 +130,7 @@ export class LogTables {
       .iterate();
   }
 
-  /** @throws StoreLostData if a row is corrupt, as do those below */
+  /** Returns all replica rows. Like `store` and `peerRuns`, it throws `StoreLostData` for a corrupt row. */
   replicas(): ReplicaRow[] {
     const rows = this.database.prepare<[], ReplicaColumns>('SELECT * FROM replicas ORDER BY partition').raw();
     return rows.all().map((columns) => replicaRow(columns, this.database.name));

@@ -1,10 +1,10 @@
 /**
- * The log's writing thread: commits what the adapter has gathered, where the disk is too slow for that to be
- * done in passing, and ends checkpoints. It knows rows, not what they mean.
+ * The log's writer thread. It commits the rows that `LogStore` has staged when an inline commit would be too
+ * slow, and finishes checkpoints. It does not interpret the rows.
  *
- * Checkpoints: the reading thread moves the bulk of the write-ahead log into the file while commits go on;
- * the rest, a few frames, this thread moves between two commits, after which SQLite begins the write-ahead
- * log anew. Without that last step a busy log would never find the moment, and grow for ever.
+ * The reader thread checkpoints most of the WAL while commits continue. This thread checkpoints the few
+ * remaining frames between two commits, which lets SQLite reset the WAL. Without that step, the WAL of a busy
+ * log would never be reset and would grow without limit.
  */
 import { parentPort, workerData } from 'node:worker_threads';
 import Database from 'better-sqlite3';
@@ -19,7 +19,7 @@ import { failureMessage } from '../storage-worker.js';
 
 interface CheckpointRow {
   busy: number;
-  /** Frames in the write-ahead log, and how many of them are in the file. */
+  /** Number of frames in the WAL. `checkpointed` is how many of them are in the database file. */
   log: number;
   checkpointed: number;
 }
@@ -46,20 +46,20 @@ function commit(rows: LogRows): 'done' | 'full' | 'locked' {
   }
 }
 
-/** SQLite then begins the write-ahead log anew, unless a reader is in the way just now. */
+/** Returns whether the entire WAL was checkpointed. SQLite then resets it, unless a reader prevents that. */
 function finishCheckpoint(): boolean {
   try {
     const [moved] = database.pragma('wal_checkpoint(PASSIVE)') as CheckpointRow[];
-    // Where another connection is at it, all that SQLite says is that it is busy.
+    // If another connection is checkpointing, SQLite reports only `busy`.
     return moved?.busy === 0 && moved.log === moved.checkpointed;
   } catch (error) {
-    // Without room the frames stay where they are, and are read from there.
+    // If the disk is full, the frames stay in the WAL and are read from there.
     if (!isFull(error) && !isLocked(error)) throw storageFailure('checkpoint', error);
     return false;
   }
 }
 
-/** A failure is the last thing that this thread says. */
+/** After reporting a failure, the thread exits. */
 parentPort?.on('message', (request: LogWriterRequest) => {
   try {
     parentPort?.postMessage(handle(request));

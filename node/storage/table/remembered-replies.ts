@@ -1,7 +1,7 @@
 /**
- * The answers that requests with an idempotency key got, so that a repeat gets the same one. Forgotten by age
- * in log time and by count, the oldest first: for as long as every replica has to remember, each does,
- * whatever its batches were.
+ * Idempotency records: the results of requests with an idempotency key, stored so that a retry gets the same
+ * result. They are evicted oldest first, by age in log time and by count. Every replica retains a record for
+ * at least the required time, regardless of how it batched its entries.
  */
 import type Database from 'better-sqlite3';
 import type { EntryContent } from '../../../core/protocol/entry.js';
@@ -11,7 +11,9 @@ import { ReplyBlocks } from './reply-blocks.js';
 import type { Reply } from './reply-blocks.js';
 import type { TableReplica, TableStage } from './table-slots.js';
 
-/** `result`: of a transaction, which counts as a put. */
+/**
+ * Builds the idempotency record of an entry. `result` is set for a transaction, which is recorded as a put.
+ */
 export function replyOf(content: EntryContent, logTime: number, result: Uint8Array | null): Reply {
   const { idempotencyKey, created, digest } = content;
   const kind = content.kind === 'delete' ? 'delete' : 'put';
@@ -22,7 +24,7 @@ export function replyOf(content: EntryContent, logTime: number, result: Uint8Arr
 
 export class RememberedReplies {
   private readonly blocks: ReplyBlocks;
-  /** By partition: log time before which none is due to be forgotten. */
+  /** For each partition, the log time of its oldest block, cached to skip pruning when nothing is due. */
   private readonly oldest = new Map<number, number>();
 
   constructor(
@@ -32,7 +34,9 @@ export class RememberedReplies {
     this.blocks = new ReplyBlocks(database);
   }
 
-  /** Of entries that follow each other and are being applied, or of a copy that is being staged. */
+  /**
+   * Adds the records of consecutive entries that are being applied, or of a snapshot that is being staged.
+   */
   add(owner: TableReplica | TableStage, replies: readonly Reply[]): void {
     if (replies.length === 0) return;
     const { partition, slot } = owner;
@@ -52,17 +56,17 @@ export class RememberedReplies {
     if (left.count === 0) this.oldest.delete(partition);
   }
 
-  /** The partition's table is another one from now on. */
+  /** Clears the cached state of a partition whose table has been replaced or dropped. */
   replaced(partition: number): void {
     this.oldest.delete(partition);
   }
 
-  /** A transaction was taken back. */
+  /** Clears all cached state after a transaction was rolled back. */
   takenBack(): void {
     this.oldest.clear();
   }
 
-  /** Removes some of a slot that nothing points to; answers how many. */
+  /** Deletes some blocks of a discarded slot, and returns how many. */
   reclaim(slot: number, rowsMax: number): number {
     return this.blocks.reclaim(slot, Math.ceil(rowsMax / 100));
   }

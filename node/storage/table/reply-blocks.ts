@@ -1,9 +1,9 @@
 /**
- * Remembered replies in blocks: all that one transaction remembers of a partition is one row, so that a
- * request with an idempotency key costs the table hardly more than one without.
+ * Stores idempotency records in blocks. All records that one transaction adds to a partition normally share
+ * one row, so a request with an idempotency key costs the table little more than one without.
  *
- * A block is plain JSON, for people and for the view `remembered_replies`. Beside it stand the hashes of its
- * idempotency keys: they are all that a primary keeps in memory (`reply-index.ts`).
+ * A block is JSON, for manual inspection and for the `remembered_replies` view. It is stored with the hashes
+ * of its idempotency keys, which are all that a primary keeps in memory (`reply-index.ts`).
  */
 import { crc32 } from 'node:zlib';
 import type Database from 'better-sqlite3';
@@ -21,11 +21,11 @@ type BlockFields = [
   created: 0 | 1,
   digest: number,
   logTime: number,
-  /** Of a transaction alone. */
+  /** Present only for a transaction. */
   result?: string,
 ];
 
-/** Limits of a block. A table copy sends whole blocks, so each must fit into a peer message. */
+/** Limits of a block. A snapshot transfer sends complete blocks, so each must fit into a peer message. */
 const repliesPerBlock = 1_000;
 const resultBytesPerBlock = 1024 * 1024;
 
@@ -34,12 +34,16 @@ export function hashOf(recordId: string): number {
   return crc32(scopeOf(recordId)) | 0;
 }
 
-/** Of partition and position too, so that a block in the wrong place does not pass for sound. */
+/** The checksum includes the partition and position, so that a misplaced block is detected. */
 function checksumOf(partition: number, lastSeq: number, replies: string): number {
   return crc32(replies, crc32(`${partition} ${lastSeq}`));
 }
 
-/** @throws StorageFailure if it is corrupt: what it remembers must not be taken for forgotten */
+/**
+ * Verifies and decodes a block.
+ *
+ * @throws StorageFailure if it is corrupt, because its records must not be treated as evicted.
+ */
 export function parseBlock(partition: number, lastSeq: number, replies: string, checksum: number): Reply[] {
   if (!isSoundBlock(partition, lastSeq, replies, checksum))
     throw new StorageFailure(`remembered replies of partition ${partition} are damaged in the table`);
@@ -55,7 +59,7 @@ export function isSoundBlock(partition: number, lastSeq: number, replies: string
   return checksumOf(partition, lastSeq, replies) === checksum;
 }
 
-/** The statements that add and remove blocks. */
+/** Adds and deletes blocks of idempotency records. */
 export class ReplyBlocks {
   private readonly insert;
   private readonly oldest;
@@ -78,7 +82,7 @@ export class ReplyBlocks {
     );
   }
 
-  /** In the order of their positions, all newer than those there are. */
+  /** Adds records, which must be in log order and newer than all existing ones. */
   add(partition: number, slot: number, replies: readonly Reply[]): void {
     let block: Reply[] = [];
     let resultBytes = 0;
@@ -110,9 +114,11 @@ export class ReplyBlocks {
   }
 
   /**
-   * Forgets whole blocks, the oldest first, once the newest reply in one is due: `isDue` answers that by its
-   * log time and by how many there are from it on. Answers how many are left of `count`, and the log time of
-   * the oldest block.
+   * Evicts entire blocks, oldest first, as long as the latest record of the block is due.
+   *
+   * @param count - The current number of records.
+   * @param isDue - Receives that record's log time, and the number of records from it onwards.
+   * @returns The remaining number of records, and the log time of the oldest remaining block.
    */
   prune(
     slot: number,
@@ -130,7 +136,7 @@ export class ReplyBlocks {
     }
   }
 
-  /** Removes some blocks of a slot that nothing points to; answers how many. */
+  /** Deletes up to `blocksMax` blocks of a discarded slot, and returns how many. */
   reclaim(slot: number, blocksMax: number): number {
     return this.removeSome.run(slot, blocksMax).changes;
   }

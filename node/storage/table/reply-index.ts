@@ -1,22 +1,22 @@
 /**
- * Which blocks may hold the reply to an idempotency key: a hash of each key, in memory, at whoever is asked.
- * Nearly every key is new, and is told to be so without a look into the table. Built from the table when a
- * partition is first asked about, that is by its primary, and brought up to date after the table has changed.
+ * In-memory index from the hash of an idempotency key to the blocks that may contain its record. Almost every
+ * key is new, which the index establishes without reading the table. It is built on the first lookup in a
+ * partition, so normally only on its primary, and is updated lazily after the table has changed.
  */
 import type Database from 'better-sqlite3';
 
 interface PartitionIndex {
-  /** 0 while there is no table of the partition. */
+  /** The partition's slot, or 0 if the table has no data of it. */
   slot: number;
-  /** Of the table's changes, the last that it took in. */
+  /** Value of the change counter when the index was last updated. */
   upToDateAt: number;
-  /** In the order of their positions. */
+  /** The indexed blocks, in log order. */
   blocks: { lastSeq: number; hashes: Int32Array }[];
-  /** From the hash of a key to the positions of its blocks: nearly always one. Each stands there once. */
+  /** Maps a key's hash to the distinct `lastSeq` values of its blocks. There is almost always just one. */
   places: Map<number, number | number[]>;
 }
 
-/** An index that nobody has asked for during so many changes of the table is dropped. */
+/** Number of table changes after which an unused index is evicted. */
 const keptFor = 256;
 
 export class ReplyIndex {
@@ -38,7 +38,7 @@ export class ReplyIndex {
       .pluck();
   }
 
-  /** The table was written to. */
+  /** Records that the table has been written to. */
   changed(): void {
     this.changes += 1;
     if (this.changes % keptFor !== 0) return;
@@ -46,7 +46,7 @@ export class ReplyIndex {
       if (upToDateAt <= this.changes - keptFor) this.partitions.delete(partition);
   }
 
-  /** The slot of the partition, and which of its blocks may hold a key with this hash, the oldest first. */
+  /** Returns the partition's slot, and the blocks that may contain a key with this hash, oldest first. */
   find(partition: number, hash: number): { slot: number; lastSeqs: readonly number[] } {
     const { slot, places } = this.upToDate(partition);
     return { slot, lastSeqs: placesOf(places, hash) };

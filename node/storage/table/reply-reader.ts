@@ -1,4 +1,4 @@
-/** Looks up the reply to an idempotency key. */
+/** Looks up the idempotency record of a request. */
 import type Database from 'better-sqlite3';
 import { scopeOf } from '../../../core/protocol/idempotency.js';
 import type { RememberedReply } from '../../ports.js';
@@ -16,16 +16,16 @@ export class ReplyReader {
     this.read = database.prepare<[number, number], [string, number]>(sql).raw();
   }
 
-  /** The table was written to. */
+  /** Records that the table has been written to. */
   changed(): void {
     this.index.changed();
   }
 
   /**
-   * Returns the newest record that has the same scope as `recordId`.
+   * Returns the latest record that has the same scope as `recordId`, or null if there is none.
    *
-   * @throws StorageFailure if the reply is corrupt: taking it for forgotten would apply a write twice, so the
-   * process ends and another replica answers
+   * @throws StorageFailure if the record is corrupt. Treating it as evicted could apply a write twice, so the
+   *   process exits and another replica takes over.
    */
   get(partition: number, recordId: string): RememberedReply | null {
     const scope = scopeOf(recordId);
@@ -37,7 +37,7 @@ export class ReplyReader {
   }
 
   private inBlocks(partition: number, scope: string): Reply | null {
-    // Of two replies to one key the newer counts: the older is of a request that was forgotten.
+    // If a key has two records, the later one applies. The earlier one belongs to an expired request.
     const { slot, lastSeqs } = this.index.find(partition, hashOf(scope));
     for (const lastSeq of lastSeqs.toReversed()) {
       const block = this.read.get(slot, lastSeq);

@@ -1,8 +1,10 @@
 /**
- * A consistent view of one partition, read in chunks from a connection of its own, in one read transaction,
- * while the table goes on. First the rows by key, then the remembered replies by position. The last of them
- * tells the log time that the table has come to: if that of the newest entry is not remembered, a reply to no
- * request stands for it.
+ * Reads a consistent snapshot of one partition in chunks, for a snapshot transfer. It uses one read
+ * transaction on its own connection, so writes to the table continue.
+ *
+ * The rows come first, in key order, followed by the idempotency records in log order. The last record
+ * conveys the table's log time. If the latest entry has no idempotency record, a placeholder with an empty
+ * key is sent.
  */
 import Database from 'better-sqlite3';
 import { Writer } from '../../../core/protocol/wire.js';
@@ -34,7 +36,7 @@ export class TableCopy {
   private lastReplySeq = 0;
   private rowsDone = false;
 
-  /** A database in memory has no second connection: its view is an image of it. */
+  /** An in-memory database cannot have a second connection, so the snapshot is a serialized copy of it. */
   constructor(
     source: Database.Database,
     private readonly partition: number,
@@ -57,7 +59,7 @@ export class TableCopy {
       .raw();
   }
 
-  /** The next records, about `bytesMax` of them but at least one. @throws StorageFailure */
+  /** Returns the next chunk of about `bytesMax` bytes, with at least one record. @throws StorageFailure */
   read(bytesMax: number): CopyChunk {
     const writer = new Writer(Math.min(bytesMax, 1 << 20) + 4_096);
     try {
@@ -89,7 +91,7 @@ export class TableCopy {
     return true;
   }
 
-  /** As the same records, one for each reply: whoever takes them in keeps them in its own way. */
+  /** Writes each idempotency record separately, so that the receiver does not depend on the block format. */
   private readBlocks(writer: Writer, bytesMax: number): boolean {
     const blocks = this.blockStatement.iterate(this.slot, this.lastReplySeq);
     for (const [lastSeq, text, sum] of blocks) {

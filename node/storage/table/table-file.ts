@@ -1,7 +1,10 @@
 /**
- * The table file: what is committed, applied behind the log in sorted batches. It syncs only when asked to
- * (`checkpoint`): in WAL mode with synchronous NORMAL a crash leaves the file whole and takes at most the
- * newest transactions, which the log still holds. Synchronous, and free of threads, clocks and chance.
+ * The table file, which holds the committed state. Entries are applied to it after the log, in sorted
+ * batches.
+ *
+ * Applying does not sync until `checkpoint` is called. In WAL mode with `synchronous = NORMAL`, a crash
+ * leaves the file intact and loses at most the latest transactions, whose entries are still in the log. The
+ * class is synchronous and uses no threads, clocks or randomness.
  */
 import { Buffer } from 'node:buffer';
 import Database from 'better-sqlite3';
@@ -36,12 +39,12 @@ import type { TableReplica, TableStage } from './table-slots.js';
 import { limitWal } from '../wal-size.js';
 
 export interface TableFileOptions {
-  /** Used if the file is new. */
+  /** Store ID to use if the file is new. */
   newStoreId: string;
   limits: RememberedLimits;
-  /** Bound on the file's size in pages, for tests of a full disk. */
+  /** Maximum file size in pages, for tests of a full disk. */
   pagesMax?: number;
-  /** For tests of a later release. */
+  /** Overrides the schema migrations, for tests that simulate a later release. */
   migrations?: readonly Migration[];
 }
 
@@ -50,7 +53,7 @@ export interface ApplyBatch {
   entries: readonly Entry[];
 }
 
-/** Where a part of a copy belongs. */
+/** Identifies one chunk of a snapshot transfer. */
 export interface StagePlace {
   number: number;
   atSeq: number;
@@ -72,10 +75,12 @@ export class TableFile {
   private readonly migrations: readonly Migration[];
   private synced: AppliedPosition[];
   private failed = false;
-  /** What the file was made ready for, since it was opened. */
+  /** The highest data format that the file has been migrated for since it was opened. */
   private format = oldestFormat;
 
-  /** @throws ForeignStore, StoreLostData (a row about a partition is corrupt), StorageFailure */
+  /**
+   * Opens the table. @throws ForeignStore, StoreLostData (a partition's metadata is corrupt), StorageFailure
+   */
   constructor(source: Database.Database | string, options: TableFileOptions) {
     let opened: Database.Database | null = null;
     try {
@@ -139,7 +144,7 @@ export class TableFile {
     return this.slots.stage(partition);
   }
 
-  /** Partitions of which the file holds anything, stages included. */
+  /** Returns the partitions that have any data in the file, including staged snapshots. */
   partitions(): number[] {
     const found = new Set([...this.positions().map(({ partition }) => partition)]);
     for (const partition of this.slots.stagedPartitions()) found.add(partition);
@@ -147,8 +152,10 @@ export class TableFile {
   }
 
   /**
-   * Applies entries that follow what is applied; ones applied before are passed over. `full`: nothing was
-   * done. `dataFormat`: what the ring allows to be written.
+   * Applies the entries that follow the applied position, and skips those already applied. Returns `full`,
+   * with nothing changed, if the disk is full.
+   *
+   * @param dataFormat - The data format that the ring has enabled.
    * @throws StorageFailure
    */
   apply(batches: readonly ApplyBatch[], dataFormat = oldestFormat): 'applied' | 'full' {
@@ -173,10 +180,7 @@ export class TableFile {
     this.format = format;
   }
 
-  /**
-   * Of several entries for one key only the last touches the row; rows are visited in the order of their
-   * keys.
-   */
+  /** Applies one partition's entries. Only the last change of each key is written, in key order. */
   private applyTo(replica: TableReplica, entries: readonly Entry[]): void {
     const { partition, slot } = replica;
     const newest = new Map<string, EntryChange>();
@@ -203,9 +207,10 @@ export class TableFile {
   }
 
   /**
-   * Syncs all that was applied; answers what a restart is certain to find. A commit with synchronous FULL
-   * syncs the write-ahead log, and with it every transaction before. Without room the answer is that of the
-   * checkpoint before.
+   * Syncs all applied entries, and returns the positions that are certain to survive a restart. It commits
+   * with `synchronous = FULL`, which syncs the WAL and thus every earlier transaction. If the disk is full,
+   * it returns the positions of the previous checkpoint.
+   *
    * @throws StorageFailure
    */
   checkpoint(): AppliedPosition[] {
@@ -214,7 +219,7 @@ export class TableFile {
     return this.synced;
   }
 
-  /** The caller closes it. @throws StorageFailure */
+  /** Opens a snapshot of a partition, which the caller must close. @throws StorageFailure */
   openCopy(partition: number): TableCopy {
     try {
       return new TableCopy(this.database, partition);
@@ -224,15 +229,17 @@ export class TableFile {
   }
 
   /**
-   * Stages rows beside the table in use; chunk 0 starts anew. Durable on return if it is the last. @throws
-   * StorageFailure
+   * Stages a snapshot chunk without affecting the partition's current rows. Chunk 0 starts a new stage. After
+   * the last chunk, the stage is durable.
+   *
+   * @throws StorageFailure
    */
   stage(partition: number, part: StageChunk): 'staged' | 'full' | 'malformed' {
     const records = parseChunk(partition, part.atSeq, part.rows);
     return records === null ? 'malformed' : this.stageRecords(partition, part, records);
   }
 
-  /** The same with records that are sound. */
+  /** Like `stage`, for records that have already been parsed and verified. */
   stageRecords(
     partition: number,
     { number, atSeq, chunk, last }: StagePlace,
@@ -252,7 +259,7 @@ export class TableFile {
     return this.transact('staging', write, last ? 'durable' : 'behind') ? 'staged' : 'full';
   }
 
-  /** There is no room for the rest of a copy: what is staged of it would only be in the way. */
+  /** Discards an incomplete stage to free its space, when the rest of the snapshot does not fit. */
   giveUpStage(partition: number, number: number): void {
     const held = this.slots.stage(partition);
     if (held?.number !== number || held.complete) return;
@@ -267,13 +274,18 @@ export class TableFile {
         continue;
       }
       stage.appliedLogTime = Math.max(stage.appliedLogTime, record.logTime);
-      // One without a key stands for the log time alone.
+      // A record with an empty idempotency key only conveys the log time.
       if (record.idempotencyKey !== '') replies.push(replyIn(record));
     }
     this.replies.add(stage, replies);
   }
 
-  /** The stage becomes the partition's table, durably. `full`: nothing was done. @throws StorageFailure */
+  /**
+   * Durably replaces the partition's rows with the staged snapshot. Returns `full` if nothing was changed
+   * because the disk is full.
+   *
+   * @throws StorageFailure
+   */
   installCopy(partition: number, stageNumber: number): 'installed' | 'full' {
     const stage = this.slots.stage(partition);
     const installed = this.slots.replica(partition)?.copyNumber === stageNumber;
@@ -286,7 +298,7 @@ export class TableFile {
       : 'full';
   }
 
-  /** Forgets everything of a partition, stages too. `full`: nothing was done. @throws StorageFailure */
+  /** Drops a partition and its stage. Returns `full` if the disk is full. @throws StorageFailure */
   drop(partition: number): 'dropped' | 'full' {
     this.replies.replaced(partition);
     const drop = () => {
@@ -301,8 +313,9 @@ export class TableFile {
   }
 
   /**
-   * Removes up to `rowsMax` rows that nothing points to any more; true while there may be more. @throws
-   * StorageFailure
+   * Deletes up to `rowsMax` rows of discarded slots, and returns whether more may remain.
+   *
+   * @throws StorageFailure
    */
   reclaim(rowsMax: number): boolean {
     const slot = this.slots.discardedSlot();
@@ -314,7 +327,11 @@ export class TableFile {
     return fits && this.slots.discardedSlot() !== undefined;
   }
 
-  /** False if there was no room, and nothing was done. @throws FileLocked: it can be tried again */
+  /**
+   * Runs `work` in a transaction. Returns false if it was rolled back because the disk is full.
+   *
+   * @throws FileLocked, after which it can be retried.
+   */
   private transact(doing: string, work: () => unknown, how: 'durable' | 'behind' = 'behind'): boolean {
     assert(!this.failed, 'a table that failed is not used again');
     try {
@@ -325,7 +342,7 @@ export class TableFile {
       this.reader.changed();
       return true;
     } catch (error) {
-      // It had not begun.
+      // The transaction never started.
       if (isLocked(error) && !this.database.inTransaction) throw storageFailure(doing, error);
       this.failed = true;
       if (this.database.inTransaction) this.database.exec('ROLLBACK');
@@ -344,7 +361,9 @@ export class TableFile {
     return emptyBytes(this.database);
   }
 
-  /** The write-ahead log can begin anew after this: it grows no further. @throws StorageFailure */
+  /**
+   * Checkpoints the WAL without blocking, so that it can be reset instead of growing. @throws StorageFailure
+   */
   moveWal(): void {
     try {
       this.database.pragma('wal_checkpoint(PASSIVE)');
@@ -353,7 +372,7 @@ export class TableFile {
     }
   }
 
-  /** False if it has to be tried again. @throws StorageFailure */
+  /** Checkpoints and truncates the WAL. Returns false if this must be retried. @throws StorageFailure */
   emptyWal(): boolean {
     try {
       return emptyWal(this.database);
@@ -362,9 +381,7 @@ export class TableFile {
     }
   }
 
-  /**
-   * All that was applied outlives a loss of power. @throws StorageFailure if the disk fails
-   */
+  /** Ensures that all applied entries survive a power loss. @throws StorageFailure if the disk fails. */
   makeDurable(): void {
     try {
       syncAll(this.database);
@@ -389,7 +406,7 @@ function configure(database: Database.Database, pagesMax: number | undefined): v
   if (pagesMax !== undefined) database.pragma(`max_page_count = ${pagesMax}`);
 }
 
-/** One character a byte: compares as the bytes do. */
+/** Converts a key to a string with one character per byte, which sorts in byte order. */
 function orderedText(key: Uint8Array): string {
   return Buffer.from(key.buffer, key.byteOffset, key.length).toString('latin1');
 }

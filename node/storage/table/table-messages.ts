@@ -1,6 +1,5 @@
 /**
- * What goes back and forth between the table's adapter and its thread. Each request with an `id` is answered
- * once.
+ * Messages between `TableStore` and the table thread. Each request with an `id` gets exactly one response.
  */
 import type { Limits } from '../../../core/limits.js';
 import type { AppliedPosition } from '../../ports.js';
@@ -9,11 +8,11 @@ import type { StageChunk } from './table-file.js';
 export interface TableWriterData {
   path: string;
   limits: Limits;
-  /** Rows looked at by the scrub in a second; null: as the size of the table asks for. */
+  /** Rows per second that the scrub verifies, or null to derive the rate from the table size. */
   scrubRowsPerSecond: number | null;
-  /** How long room has been empty before the disk gets it back. */
+  /** How long space must be unused before it is returned to the disk. */
   emptyForMs: number;
-  /** Of {@link StorageMeasurements}. */
+  /** The shared memory of {@link StorageMeasurements}. */
   measured: SharedArrayBuffer;
 }
 
@@ -34,7 +33,7 @@ export interface TableAnswers {
   copyOpened: { handle: number; atSeq: number };
   copyRead: { rows: Uint8Array; last: boolean };
   staged: { outcome: 'staged' | 'full' | 'malformed' };
-  /** `logTime`: see the effect `installCopy`. */
+  /** For `logTime`, see the `installCopy` effect. */
   installed: { logTime: number };
   done: object;
 }
@@ -45,7 +44,7 @@ export type TableAnswer = {
 
 export type TableReply =
   | { type: 'opened' }
-  /** By another process: what was asked waits. */
+  /** Another process has locked the file, so requests are waiting. */
   | { type: 'locked' }
   | TableAnswer
   /** `partition` is null if SQLite's own structure is corrupt. */

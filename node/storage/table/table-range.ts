@@ -1,4 +1,4 @@
-/** Reads of many keys in their order, through the index that the rows have. */
+/** Range scans of the table in key order, using the index on (slot, key). */
 import { Buffer } from 'node:buffer';
 import type Database from 'better-sqlite3';
 import { placeAfter, placeBehindAll } from '../../../core/protocol/key-range.js';
@@ -20,7 +20,7 @@ export class TableRanges {
   private readonly countStatement;
   private readonly keyStatement;
   private readonly togetherStatements;
-  /** What was read for a turn's other partitions, each of which fetches it once. */
+  /** Results of the last multi-partition key scan. Each partition consumes its result once. */
   private together: { read: RangeRead; found: Map<number, TableRange> } | null = null;
 
   constructor(database: Database.Database) {
@@ -42,7 +42,7 @@ export class TableRanges {
     this.keyStatement = database
       .prepare<RangeValues, Uint8Array>(`SELECT key FROM rows WHERE ${inRange} ORDER BY key LIMIT 1 OFFSET ?`)
       .pluck();
-    // To run a statement costs more than to find the few keys that each partition is asked for.
+    // Scan all partitions in one statement, because running a statement costs more than finding a few keys.
     const togetherOf = (order: string) =>
       database
         .prepare<[start: Uint8Array, end: Uint8Array, limit: number, partitions: string], TogetherColumns>(
@@ -57,12 +57,14 @@ export class TableRanges {
     this.togetherStatements = { forward: togetherOf('ASC'), reverse: togetherOf('DESC') };
   }
 
-  /** What was read before stands beside what memory held then, and not beside what it holds now. */
+  /**
+   * Discards cached results when the read transaction ends, since they no longer match the in-memory state.
+   */
   viewEnded(): void {
     this.together = null;
   }
 
-  /** To be called within one view of the table. */
+  /** Reads a key range of a partition. Must be called inside a read transaction. */
   read(partition: number, read: RangeRead): TableRange | 'corrupt' {
     return read.wanted === 'keys' ? this.readKeys(partition, read) : this.readAlone(partition, read);
   }
@@ -125,7 +127,7 @@ export class TableRanges {
   }
 }
 
-/** Null: with fewer rows than were asked for, nothing is left. */
+/** Returns the key from which to continue the scan, or null if fewer than `limit` rows were found. */
 function placeAfterRows(rows: readonly RangeRow[], limit: number, isReverse: boolean): Uint8Array | null {
   const last = rows.at(-1)?.key;
   if (last === undefined || rows.length < limit) return null;

@@ -1,6 +1,6 @@
 /**
- * Reads of the table by key, from any connection: one prepared statement each, the checksum proved before
- * anything is returned.
+ * Reads from the table on any connection, with one prepared statement per operation. A row's checksum is
+ * verified before its value is returned.
  */
 import type Database from 'better-sqlite3';
 import type { Row } from '../../../core/protocol/operation.js';
@@ -40,7 +40,9 @@ export class TableReader {
     this.ranges = new TableRanges(database);
   }
 
-  /** @throws StorageFailure if the file cannot be read */
+  /**
+   * Returns the row, or null if the key does not exist. @throws StorageFailure if the file cannot be read.
+   */
   get(partition: number, key: Uint8Array): Row | null | 'corrupt' {
     const found = attempt(() => this.rowStatement.get(partition, key));
     if (found === undefined) return null;
@@ -50,13 +52,15 @@ export class TableReader {
     return { version: { epoch, seq }, contentType, value };
   }
 
-  /** From the index alone. @throws StorageFailure if the file cannot be read */
+  /**
+   * Returns whether the key exists, using only the index. @throws StorageFailure if the file cannot be read.
+   */
   has(partition: number, key: Uint8Array): boolean | 'corrupt' {
     const found = attempt(() => this.keyStatement.get(partition, key));
     return found === 'corrupt' ? found : found !== undefined;
   }
 
-  /** To be called before a read sees another state of the table than the one before it. */
+  /** Discards cached scan results. Call it before reads can see a different state of the table. */
   viewEnded(): void {
     this.ranges.viewEnded();
   }
@@ -66,15 +70,21 @@ export class TableReader {
     return attempt(() => this.ranges.read(partition, read));
   }
 
-  /** From the head of the row. @throws StorageFailure if the file cannot be read */
+  /**
+   * Returns the size of a value without reading it, or 0 if the row is missing or corrupt.
+   *
+   * @throws StorageFailure if the file cannot be read.
+   */
   valueBytes(partition: number, key: Uint8Array): number {
     const found = attempt(() => this.sizeStatement.get(partition, key));
     return found === 'corrupt' ? 0 : (found ?? 0);
   }
 
   /**
-   * @throws StorageFailure if the file cannot be read or the reply is corrupt: taking it for forgotten would
-   * apply a write twice, so the process ends and another replica answers.
+   * Returns the idempotency record for a key, or null if there is none.
+   *
+   * @throws StorageFailure if the file cannot be read or the record is corrupt. Treating it as evicted could
+   *   apply a write twice, so the process exits and another replica takes over.
    */
   getReply(partition: number, idempotencyKey: string): RememberedReply | null {
     const found = attempt(() => this.replies.get(partition, idempotencyKey));
@@ -82,7 +92,7 @@ export class TableReader {
     return found;
   }
 
-  /** To be called after the table was written to, before the next read. */
+  /** Invalidates caches. Call it after the table has been written to, before the next read. */
   changed(): void {
     this.replies.changed();
   }

@@ -1,21 +1,21 @@
 /**
- * Room that deletions have emptied inside the table's file goes back to the disk, a little each second, while
- * the table goes on. Nobody has to stop a worker for it, and no second copy of the rows needs room.
+ * Returns space that deletions have freed inside the table file to the disk, a little each second. The worker
+ * keeps running, and no space is needed for a second copy of the rows.
  *
- * SQLite can move the last pages of a file to empty ones and end the file there. For that it keeps a page for
- * every 800 others which tells who points to them, from the first page of the file on (`auto_vacuum`).
- * A file that was created without `auto_vacuum` cannot shrink until it is rebuilt.
+ * It uses SQLite's incremental vacuum, which moves the last pages of the file into free ones and truncates
+ * the file. That requires pointer map pages (about one per 800), so a file that was created without
+ * `auto_vacuum` cannot shrink until it is rebuilt.
  *
- * It looks for each page in the list of all that are empty. So the more that are, the fewer are moved at
- * once: nobody waits for longer, but a file of many gigabytes takes days. Opening a file ends that sooner: it
- * is made anew then if it cannot shrink or is much too large, and has so few rows that this takes seconds.
+ * SQLite searches the freelist for each page that it moves. The longer the freelist, the fewer pages are
+ * moved per step, so the pause stays constant but a file of many gigabytes takes days. As a shortcut, a file
+ * that cannot shrink or is far too large is rebuilt on opening, if its rows are few enough for that to take
+ * seconds.
  *
- * What was emptied a moment ago is often written to again. So the file is cut only where much of it has been
- * empty for a while, and keeps some of that. Each step is moved from the write-ahead log into the file at
- * once: what the disk has free and what is empty inside the file add up to the same room before and after.
+ * Recently freed pages are often reused. The file therefore shrinks only after much of it has been free for a
+ * while, and retains some free pages. Each step is checkpointed immediately, so the sum of free disk space
+ * and free pages stays the same.
  *
- * The log's file stays as large as it once had to be: entries are written over old ones all the time, and it
- * keeps no more than a part of the disk.
+ * The log file never shrinks: its blocks are constantly reused, and it is limited to a share of the disk.
  */
 import { closeSync, existsSync, fsyncSync, openSync, renameSync, rmSync, statfsSync } from 'node:fs';
 import path from 'node:path';
@@ -24,31 +24,33 @@ import { lockWaitMs } from '../lock-holders.js';
 import { syncFolder } from '../put-aside.js';
 import { isCorrupt, isFull, isLocked, storageFailure } from '../storage-error.js';
 
-/** Of the file: where more is empty it is cut, until no more than the other is. */
+/** Free share of the file above which shrinking starts (`most`), and at which it stops (`kept`). */
 const emptyShare = { most: 1 / 4, kept: 1 / 8 };
-/** Less is not worth the trouble. */
+/** Minimum free space that is worth reclaiming. */
 const emptyBytesLeast = 64 * 1024 * 1024;
-/** How often an idle file is looked at, in parts of the time that room has to have been empty. */
+/** Number of checks of an idle file per waiting period (`restMs`). */
 const looks = 6;
-/** Looked through in a second, for all pages that are moved: some 50 ms. */
+/** Budget of freelist entries searched per step, over all moved pages. It takes about 50 ms. */
 const searchedPages = 18_000_000;
-/** With more to look through it would hardly come forward. */
+/** Maximum free space for shrinking. With a longer freelist, progress would be negligible. */
 const emptyBytesMost = 8 * 1024 * 1024 * 1024;
-/** Moved in a second at most; less where the disk has less than so much free. */
+/**
+ * Maximum number of bytes moved per second. `scarce` applies if the disk has less than `plentyBytes` free.
+ */
 const stepBytes = { usual: 4 * 1024 * 1024, scarce: 512 * 1024 };
 const plentyBytes = 512 * 1024 * 1024;
-/** For the write-ahead log, the file, and what else is written meanwhile. */
+/** Required free disk space as a multiple of one step, to cover the WAL, the file and concurrent writes. */
 const stepsAhead = 4;
-/** The table's own room has to stay above so many times the reserve: below, it is used sparingly. */
+/** Multiple of the reserve that must remain available to the table. Below that, it has to conserve space. */
 const reservesLeft = 2;
-/** Rows of a file that is made anew: a second or two on most disks. */
+/** Maximum size of live data for rebuilding the file, which takes a second or two on most disks. */
 const madeAnewBytesMax = 256 * 1024 * 1024;
-/** What the disk has to have free for it, in times of those. */
+/** Free disk space required for a rebuild, as a multiple of the live data. */
 const timesFree = 2;
 
 export interface DiskRoom {
   freeBytes: number;
-  /** New values are refused where there is less. */
+  /** Free space below which new values are rejected. */
   reserveBytes: number;
 }
 
@@ -56,7 +58,7 @@ function numberOf(database: Database.Database, pragma: string): number {
   return database.pragma(pragma, { simple: true }) as number;
 }
 
-/** Pages that deletions have emptied: they are written to again, or given back to the disk. */
+/** Returns the size of the file's free pages, which can be reused or returned to the disk. */
 export function emptyBytes(database: Database.Database): number {
   return numberOf(database, 'freelist_count') * numberOf(database, 'page_size');
 }
@@ -65,14 +67,17 @@ function fileBytes(database: Database.Database): number {
   return numberOf(database, 'page_count') * numberOf(database, 'page_size');
 }
 
-/** To be called before anything is written to a new file; others stay as they are. */
+/** Enables incremental vacuum on a new file, before its first write. Existing files are left unchanged. */
 export function letShrink(database: Database.Database): void {
   if (numberOf(database, 'page_count') === 0) database.pragma('auto_vacuum = INCREMENTAL');
 }
 
 const canShrink = (database: Database.Database) => numberOf(database, 'auto_vacuum') !== 0;
 
-/** `isGivingBack`: it was too much, and has been less since. */
+/**
+ * Returns whether the file has enough free space to shrink. The threshold is lower if shrinking is already in
+ * progress (`isGivingBack`).
+ */
 export function isMuchEmpty(empty: number, whole: number, isGivingBack: boolean): boolean {
   return isGivingBack
     ? empty > emptyShare.kept * whole
@@ -84,10 +89,13 @@ export class TableRoom {
   private lookAt = -Infinity;
   private emptySince: number | null = null;
   private isGivingBack = false;
-  /** Out of the write-ahead log: else somebody reads the file, and that log would only grow. */
+  /**
+   * Whether the last step was fully checkpointed. If not, a reader is active and more steps would grow the
+   * WAL.
+   */
   private isMoved = true;
 
-  /** `restMs`: how long room has to have been empty. */
+  /** @param restMs - How long space must be free before it is reclaimed. */
   constructor(
     private readonly database: Database.Database,
     private readonly restMs: number,
@@ -95,7 +103,9 @@ export class TableRoom {
     this.canShrink = canShrink(database);
   }
 
-  /** To be called once a second, between requests. @throws StorageFailure */
+  /**
+   * Runs one shrinking step if it is due. Call it once per second, between requests. @throws StorageFailure
+   */
   giveBack(now: number, disk: () => DiskRoom): void {
     if (!this.canShrink || now < this.lookAt) return;
     try {
@@ -103,7 +113,7 @@ export class TableRoom {
       if (this.isGivingBack) this.move();
       else this.lookAt = now + this.restMs / looks;
     } catch (error) {
-      // Nothing was done; the next second is another try.
+      // Nothing was changed, and the next call retries.
       if (!isFull(error) && !isLocked(error)) throw storageFailure('giving room back', error);
     }
   }
@@ -117,7 +127,7 @@ export class TableRoom {
     return this.isGivingBack;
   }
 
-  /** False if the disk lacks the room to write ahead what is moved. */
+  /** Runs one incremental vacuum step. Returns false if the disk has too little space for its WAL frames. */
   private cut({ freeBytes, reserveBytes }: DiskRoom): boolean {
     const { database } = this;
     const bytes = freeBytes < plentyBytes ? stepBytes.scarce : stepBytes.usual;
@@ -131,7 +141,7 @@ export class TableRoom {
     return true;
   }
 
-  /** The file itself becomes shorter by this. */
+  /** Checkpoints the WAL, which is what actually truncates the file. */
   private move(): void {
     const [moved] = this.database.pragma('wal_checkpoint(PASSIVE)') as {
       log: number;
@@ -142,14 +152,17 @@ export class TableRoom {
 }
 
 /**
- * Makes a file anew that is much too large or cannot shrink, if that is quick and there is room. To be called
- * while nobody else uses it, after it was recovered. @throws StorageFailure if the disk fails
+ * Rebuilds a table file that is far too large or cannot shrink, if that is quick and the disk has enough
+ * space. Call it after recovery, while no other connection is open.
+ *
+ * @throws StorageFailure if the disk fails.
  */
 export function makeAnew(file: string): void {
   const beside = `${file}.new`;
   const database = new Database(file, { timeout: lockWaitMs });
   try {
-    // Before anything is read: for who is alone at the file only, and no write-ahead log outlives it.
+    // Set before the first read, so that the rebuild runs only with exclusive access and leaves no WAL
+    // behind.
     database.pragma('locking_mode = EXCLUSIVE');
     const [empty, whole] = [emptyBytes(database), fileBytes(database)];
     if (canShrink(database) && !isMuchEmpty(empty, whole, false)) return;
@@ -162,7 +175,7 @@ export function makeAnew(file: string): void {
     renameSync(beside, file);
     syncFolder(path.dirname(file));
   } catch (error) {
-    // It goes on as it is.
+    // Without space, with a locked file or with corruption, keep using the existing file.
     const hasNoRoom = isFull(error) || (error as NodeJS.ErrnoException).code === 'ENOSPC';
     if (!hasNoRoom && !isLocked(error) && !isCorrupt(error))
       throw storageFailure('making the table anew', error);
@@ -172,7 +185,7 @@ export function makeAnew(file: string): void {
   }
 }
 
-/** Durably. */
+/** Writes a compacted copy of the database and syncs it. */
 function copyTo(beside: string, database: Database.Database): void {
   rmSync(beside, { force: true });
   database.pragma('auto_vacuum = INCREMENTAL');

@@ -1,6 +1,6 @@
 /**
- * A row of the table and a remembered reply: their checksums, and how a full copy packs them. The checksum
- * names the partition, so that a row in the wrong place does not pass for sound.
+ * Checksums of table rows and idempotency records, and their encoding in a snapshot transfer. Each checksum
+ * includes the partition, so that a misplaced row is detected.
  */
 import { crc32 } from 'node:zlib';
 import {
@@ -29,7 +29,7 @@ export interface StoredRow {
   checksum: number;
 }
 
-/** A row as a query of these columns gives it: key, epoch, seq, content_type, checksum, value. */
+/** The result of selecting key, epoch, seq, content_type, checksum and value. */
 export type RowColumns = [
   key: Uint8Array,
   epoch: number,
@@ -47,7 +47,7 @@ export interface StoredReply {
   created: boolean;
   digest: number;
   logTime: number;
-  /** Of a transaction: a character for each byte. */
+  /** The encoded result of a transaction, as a string with one character per byte. */
   result?: string;
   checksum: number;
 }
@@ -74,7 +74,7 @@ export function rowChecksum(partition: number, row: Omit<StoredRow, 'checksum'>)
   return checksumOn(row.value, checksumOn(row.key, headChecksum(partition, row, row.key.length)));
 }
 
-/** The same of a row whose value lies right behind its key. */
+/** Like {@link rowChecksum}, for a row whose key and value are concatenated in one buffer. */
 export function joinedRowChecksum(
   partition: number,
   head: RowHead,
@@ -118,17 +118,17 @@ const record = tagged({
   transactionReply: struct({ ...replyFields, result: bytes(resultBytesMax) }),
 });
 
-/** One record of a copy; a chunk is a sequence of them, to its end. */
+/** One record of a snapshot transfer. A chunk is a concatenation of records. */
 export type CopyRecord = Decoded<typeof record>;
 export const copyRecordCodec: Codec<CopyRecord> = record;
 
-/** A record of a copy that is no row. */
+/** Converts a snapshot record that is not a row to an idempotency record. */
 export function replyIn(record: Exclude<CopyRecord, { type: 'row' }>): StoredReply {
   if (record.type === 'reply') return record;
   return { ...record, result: Buffer.from(record.result).toString('latin1') };
 }
 
-/** Null unless every record parses, is sound, and is not newer than the copy. */
+/** Parses a snapshot chunk. Returns null if any record is malformed, corrupt or newer than `atSeq`. */
 export function parseChunk(partition: number, atSeq: number, rows: Uint8Array): CopyRecord[] | null {
   try {
     const reader = new Reader(rows);

@@ -1,4 +1,4 @@
-/** The rows of the slots: the statements that change them. */
+/** Statements that write and delete the table's rows. */
 import type Database from 'better-sqlite3';
 import type { EntryChange } from '../../../core/protocol/entry-changes.js';
 import { rowChecksum } from './table-row.js';
@@ -21,7 +21,7 @@ export class TableRows {
     );
   }
 
-  /** What an entry does to its row. */
+  /** Applies one change of an entry to its row. */
   applyContent(partition: number, slot: number, content: EntryChange): void {
     if (content.kind === 'delete') {
       this.remove.run(slot, content.key);
@@ -37,7 +37,7 @@ export class TableRows {
     this.upsert.run(slot, row.key, row.epoch, row.seq, row.contentType, row.checksum, row.value);
   }
 
-  /** Removes up to `rowsMax` rows of a slot that nothing points to; answers how many there were. */
+  /** Deletes up to `rowsMax` rows of a discarded slot, and returns how many. */
   reclaim(slot: number, rowsMax: number): number {
     return this.reclaimRows.run(slot, rowsMax).changes;
   }

@@ -1,7 +1,6 @@
 /**
- * Looks through the table for corruption, a few rows at a time, round and round: every checksum proved, and
- * every row looked up through the index by its key, since a corrupt index would hide a row that is sound
- * itself.
+ * Background scrub, which continuously scans the table for corruption in small steps. It verifies every
+ * checksum, and looks up every row by key, because a corrupt index could hide an intact row.
  */
 import type Database from 'better-sqlite3';
 import { isCorrupt, storageFailure } from '../storage-error.js';
@@ -34,15 +33,12 @@ SELECT found.id, replicas.partition, found.key, found.epoch, found.seq, found.co
 FROM (SELECT * FROM rows WHERE id > ? ORDER BY id LIMIT ?) AS found
 LEFT JOIN replicas ON replicas.slot = found.slot`;
 
-/** Asks for a column that the index lacks, so that an entry without its row is met. */
+/** Selects a column that is not in the index, so that an index entry without a row is detected. */
 const keysSql = `
 SELECT slot, key, epoch FROM rows INDEXED BY sqlite_autoindex_rows_1
 WHERE (slot, key) > (?, ?) ORDER BY slot, key LIMIT ?`;
 
-/**
- * Walking over all rows, and once more over their keys, takes so long each, where that is not slower than the
- * least pace.
- */
+/** Target duration of the pass over all rows, and of the pass over all keys, within the rate limits below. */
 const roundSeconds = 600;
 const rowsPerSecondMin = 20;
 const rowsPerSecondMax = 200;
@@ -60,9 +56,9 @@ export class TableScrub {
   private readonly keyStatement;
   private readonly blockStatement;
   private readonly largestStatement;
-  /** Proved so far, again and again. */
+  /** Total number of rows scanned, over all rounds. */
   rows = 0;
-  /** Times that all was looked through. */
+  /** Number of completed rounds. */
   rounds = 0;
   private phase: Phase = 'rows';
   private lastId = 0;
@@ -77,16 +73,19 @@ export class TableScrub {
     this.blockStatement = database.prepare<[number, number], BlockColumns>(blocksSql).raw();
   }
 
-  /** How many to look at in a second: a small table is not looked through again and again. */
+  /**
+   * The default scrub rate. It scales with the table size, so that a small table is not scanned too often.
+   */
   get rowsPerSecond(): number {
     const rows = this.largestStatement.get() ?? 0;
     return Math.min(rowsPerSecondMax, Math.max(rowsPerSecondMin, Math.ceil(rows / roundSeconds)));
   }
 
   /**
-   * Looks at the next `rowsMax` rows or replies, at a second's share of its pace if that is null. Answers the
-   * partitions in which something is corrupt; `null` among them if SQLite's own structure is, which belongs
-   * to no partition. @throws StorageFailure if the file cannot be read
+   * Checks the next `rowsMax` items, or one second's worth at the default rate if that is null.
+   *
+   * @returns The partitions with corruption. It includes null if SQLite's own structure is corrupt.
+   * @throws StorageFailure if the file cannot be read.
    */
   step(rowsMax: number | null): Set<number | null> {
     try {
@@ -112,7 +111,7 @@ export class TableScrub {
     const rows = this.rowStatement.all(this.lastId, rowsMax);
     for (const [id, partition, key, epoch, seq, contentType, value, checksum, idByKey] of rows) {
       this.lastId = id;
-      // Rows of a slot that nothing points to: staged, or waiting to be removed.
+      // Skip the rows of staged and discarded slots.
       if (partition === null) continue;
       const sum = rowChecksum(partition, { key, epoch, seq, contentType, value });
       if (sum !== checksum || idByKey !== id) corrupt.add(partition);

@@ -1,4 +1,6 @@
-/** Which slot is a partition's table, which is a copy being staged, and which only waits to be emptied. */
+/**
+ * Tracks the use of each slot: a partition's current rows, a staged snapshot, or discarded rows to delete.
+ */
 import type Database from 'better-sqlite3';
 import { fieldsChecksum } from '../checksum.js';
 import { StoreLostData } from '../storage-error.js';
@@ -9,7 +11,7 @@ export interface TableReplica {
   appliedSeq: number;
   appliedLogTime: number;
   replyCount: number;
-  /** Of the copy that this table began as; 0 if it was built from the log alone. */
+  /** Number of the snapshot that the partition was last installed from, or 0 if it was built from the log. */
   copyNumber: number;
 }
 
@@ -53,7 +55,7 @@ export class TableSlots {
     this.load();
   }
 
-  /** Reads the file again: also what puts memory right after a transaction that did not commit. */
+  /** Reloads the state from the file. This also restores it after a transaction was rolled back. */
   load(): void {
     this.replicas.clear();
     this.stages.clear();
@@ -104,7 +106,7 @@ export class TableSlots {
     return [...this.stages.keys()];
   }
 
-  /** The partition's table; an empty one if there is none. */
+  /** Returns the partition's state, and creates an empty one in memory if there is none. */
   replicaOf(partition: number): TableReplica {
     const found = this.replicas.get(partition);
     if (found !== undefined) return found;
@@ -162,7 +164,7 @@ export class TableSlots {
     this.discard(replica.slot);
   }
 
-  /** The stage becomes the partition's table. */
+  /** Replaces the partition's current slot with the staged one. */
   installCopy(stage: TableStage): void {
     const { partition, slot, number, atSeq, appliedLogTime, replyCount } = stage;
     this.dropReplica(partition);
@@ -171,12 +173,12 @@ export class TableSlots {
     this.saveReplica({ partition, slot, appliedSeq: atSeq, appliedLogTime, replyCount, copyNumber: number });
   }
 
-  /** A slot that nothing points to and that may still have rows. */
+  /** Returns a discarded slot that may still have rows, or undefined if there is none. */
   discardedSlot(): number | undefined {
     return this.discarded.at(-1);
   }
 
-  /** The slot is empty now. */
+  /** Removes a discarded slot once all its rows have been deleted. */
   release(slot: number): void {
     this.discarded = this.discarded.filter((other) => other !== slot);
     this.deleteDiscarded.run(slot);

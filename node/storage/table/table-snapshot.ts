@@ -1,12 +1,12 @@
 /**
- * One view of the table for all reads of one turn of the event loop: beginning and ending a read transaction
- * of its own costs each of them two system calls and a third of its time.
+ * Shares one read transaction among all table reads of an event loop iteration. A separate transaction would
+ * cost each read two system calls, a third of its time.
  *
- * A view must not outlive what memory knows. Memory answers for whatever the table does not show yet, and
- * lets go of it when the table's thread says that it is applied; a read from an older view after that would
- * miss it. So the view ends at the end of the turn, and before any answer of the table's thread is acted on
- * (`end`, called by whoever hears it). It never stays open while the program waits: SQLite could not begin
- * the write-ahead log anew.
+ * The transaction must not outlive the in-memory state that it complements. Entries that are not yet in the
+ * table are served from memory, and are evicted when the table thread reports them as applied. A later read
+ * from an older transaction would miss them. The transaction therefore ends with the iteration, and its owner
+ * calls `end` before handling any response from the table thread. It never stays open while the process is
+ * idle, because that would prevent SQLite from resetting the WAL.
  */
 import type Database from 'better-sqlite3';
 import { storageFailure } from '../storage-error.js';
@@ -17,8 +17,8 @@ export class TableSnapshot {
   private isOpen = false;
 
   /**
-   * `endOfTurn` runs a function once, when this turn of the event loop ends. `ended`: what was kept of this
-   * view must not be used any more.
+   * @param endOfTurn - Schedules a function once, at the end of this event loop iteration.
+   * @param ended - Called when the transaction ends, so that results cached from it are discarded.
    */
   constructor(
     private readonly connection: Database.Database,
@@ -29,7 +29,7 @@ export class TableSnapshot {
     this.endStatement = connection.prepare('COMMIT');
   }
 
-  /** To be called before each read. @throws StorageFailure */
+  /** Starts the transaction unless it is open. Call it before each read. @throws StorageFailure */
   begin(): void {
     if (this.isOpen) return;
     this.run(this.beginStatement);
@@ -37,12 +37,12 @@ export class TableSnapshot {
     this.endOfTurn(this.end);
   }
 
-  /** The next read sees all that is committed by then. @throws StorageFailure */
+  /** Ends the transaction, so that the next read sees all commits up to then. @throws StorageFailure */
   readonly end = (): void => {
     if (!this.isOpen) return;
     this.isOpen = false;
     this.ended();
-    // An error that SQLite met while reading has ended the transaction already.
+    // A read error may already have ended the transaction.
     if (this.connection.open && this.connection.inTransaction) this.run(this.endStatement);
   };
 

@@ -1,6 +1,6 @@
 /**
- * The table's thread: owns the only connection that writes the table, does one request after another, and in
- * between what nobody waits for: emptying slots, giving room back, looking for corruption.
+ * The table thread. It owns the only connection that writes the table, and handles requests sequentially.
+ * Between requests it does background work: deleting discarded slots, shrinking the file and scrubbing.
  */
 import { statfsSync } from 'node:fs';
 import { performance } from 'node:perf_hooks';
@@ -19,12 +19,12 @@ import { TableRoom } from './table-room.js';
 import type { DiskRoom } from './table-room.js';
 import { TableScrub } from './table-scrub.js';
 
-/** With less free, the write-ahead log is not left to grow as large as it likes. */
+/** Free disk space below which the WAL is checkpointed after every write. */
 const plentyBytes = 512 * 1024 * 1024;
-/** What a copy writes for each of its bytes, ahead of the file and to it. */
+/** Estimated write amplification of a snapshot transfer, counting both the WAL and the file. */
 const copiedBytesFactor = 3;
 const retryMs = 200;
-/** A second: the pace is one of rows in a second. */
+/** One second, because the scrub rate is given in rows per second. */
 const scrubIntervalMs = 1_000;
 const reclaimRows = 1_000;
 const reclaimIntervalMs = 20;
@@ -35,12 +35,12 @@ class TableWriter {
   private readonly room: TableRoom;
   private readonly copies = new Map<number, TableCopy>();
   private nextHandle = 1;
-  /** Requests behind one that waits for room on the disk. Their senders bound what they send. */
+  /** Pending requests. The first may be blocked by a full disk or a lock. Senders limit the queue's size. */
   private waiting: TableRequest[] = [];
   private scrubTimer: NodeJS.Timeout;
   private reclaimTimer: NodeJS.Timeout | null = null;
   private ended = false;
-  /** Since its write-ahead log was emptied, and since the last look. */
+  /** Whether the table was written to since the WAL was last truncated, and since the last housekeeping. */
   private written = { sinceEmptied: false, sinceLook: false };
   private readonly measured: StorageMeasurements;
 
@@ -81,7 +81,10 @@ class TableWriter {
     if (this.reclaimTimer !== null) clearTimeout(this.reclaimTimer);
   }
 
-  /** False if another process has the file. */
+  /**
+   * Returns the result of `run`, or reports the lock and returns false if another process has locked the
+   * file.
+   */
   private unlessLocked(run: () => boolean): boolean {
     try {
       return run();
@@ -93,8 +96,8 @@ class TableWriter {
   }
 
   /**
-   * A request that needs room, or a file that another process has locked, waits for it, and all behind it:
-   * their order is what the sender counts on.
+   * Handles the queued requests. One that is blocked by a full disk or a lock is retried and blocks all later
+   * ones, because senders rely on the order.
    */
   private work(): void {
     for (let request = this.waiting[0]; request !== undefined; request = this.waiting[0]) {
@@ -162,14 +165,14 @@ class TableWriter {
     this.written.sinceLook = false;
     if (!sinceEmptied || sinceLook) return;
     const { freeBytes, reserveBytes } = this.diskRoom();
-    // So little that not even deletions are taken: what its write-ahead log keeps may be all that they lack.
+    // Even deletions are rejected at this point. Truncating the WAL may free enough space for them.
     if (freeBytes < reserveBytes / 2) this.written.sinceEmptied = !this.table.emptyWal();
   }
 
   /**
-   * Copies come faster than the room on the disk is measured. They may use up half of the reserve, and no
-   * more: a disk that has just that left can take a partition that has become smaller, and lets go of the
-   * larger one.
+   * Returns whether a snapshot chunk fits. It is checked per chunk, because chunks arrive faster than disk
+   * space is polled. Snapshots may use up to half of the reserve, so that a disk with only the reserve left
+   * can receive a partition that has shrunk and then drop the larger version.
    */
   private isRoomFor(copiedBytes: number): boolean {
     const { freeBytes, reserveBytes } = this.diskRoom();
@@ -235,7 +238,7 @@ class TableWriter {
   private close(): void {
     this.end();
     for (const copy of this.copies.values()) copy.close();
-    // Where it cannot be written the write-ahead log is synced as it is.
+    // If the checkpoint cannot be written, `makeDurable` syncs the WAL as it is.
     this.unlessLocked(() => this.table.checkpoint().length > 0);
     this.table.makeDurable();
     this.table.close();
