@@ -1,7 +1,7 @@
 /**
- * Which voters are replaced, by whom, and how far that has come. A newcomer is first written into the record
- * as a learner and filled by the primary; only when it is in sync a reconfiguration gives it the vote of the
- * one that goes. One voter of a partition at a time, a few partitions at a time.
+ * Plans voter replacements. A new replica is first added to the ring as a learner, which the primary brings
+ * up to date. Once it is in sync, a reconfiguration gives it the vote of the leaving replica. Only one voter
+ * per partition is replaced at a time, and only a few partitions concurrently.
  */
 import type { Identity, PartitionRecord } from '../../ring/ring-record.js';
 import { fenceQuorum, hasIdentity, sameIdentity } from '../../ring/ring-record.js';
@@ -23,10 +23,14 @@ export interface ReplacementPlan {
   tasks: Task[];
 }
 
-/** A learner whose worker is away is given up after this. */
+/** Time after which a learner whose worker is down is removed. */
 const learnerAwayMs = 5_000;
 
-/** `pending`: learners that are about to enter the record. */
+/**
+ * Plans the next learner changes and replacement tasks.
+ *
+ * @param pending - Number of learner changes that are queued but not yet in the ring.
+ */
 export function planReplacements(
   view: PlanView,
   isResting: (partition: number) => boolean,
@@ -45,7 +49,7 @@ export function planReplacements(
     const need = needOf(view, partition, record);
     if (need !== null && !isResting(partition)) needy.push({ partition, record, need });
   });
-  // What lost a voter goes first.
+  // Partitions that have lost a voter come first.
   for (const { partition, record, need } of needy.sort((a, b) => urgency(a.need) - urgency(b.need))) {
     if (need.joining === null) {
       plan.tasks.push(replacementTask(view, partition, record, need));
@@ -68,7 +72,7 @@ function urgency(need: Need): number {
   return need.lost ? 0 : 1;
 }
 
-/** Why a voter will not come back under its identity; '' if it may. */
+/** Returns why a voter will not return with the same identity, or '' if it still may. */
 export function lossOf(view: PlanView, voter: Identity): string {
   const facts = view.workers.get(voter.id);
   if (facts === undefined) return `${voter.id} is unknown`;
@@ -83,7 +87,7 @@ export function lossOf(view: PlanView, voter: Identity): string {
   return '';
 }
 
-/** The next change of one partition's voters, or null if they are as desired or nobody can join now. */
+/** Returns the next change of a partition's voters, or null if none is needed or possible at the moment. */
 function needOf(view: PlanView, partition: number, record: PartitionRecord): Need | null {
   const desired = view.desired?.[partition]?.voters;
   if (desired === undefined || servingReport(view, partition) === null) return null;
@@ -99,20 +103,21 @@ function needOf(view: PlanView, partition: number, record: PartitionRecord): Nee
     if (leaving === null && !mayGrow(view, record)) return null;
     return { reason, lost: lost !== undefined, leaving, joining };
   }
-  // Nobody is to join: a voter goes only if there are more than the replication factor asks for.
+  // Without a joining worker, remove a voter only if there are more than the replication factor.
   if (leaving === null || view.unsettled || record.voters.length <= view.record.replicationFactor)
     return null;
   return isHealthy(view, partition) ? { reason, lost: false, leaving, joining: null } : null;
 }
 
 /**
- * With an even number of voters half of them is a fence quorum, which holds every committed write, and yet no
- * majority: then someone new takes the place of a lost one in the same step, filled while it is synced.
+ * Plans a replacement for a partition that has a fence quorum but no majority, which happens when half of an
+ * even number of voters is up. A fence quorum has every committed write, so a new replica can replace a lost
+ * voter in the same reconfiguration, and is built during the sync. Returns null if that is not possible.
  */
 export function planRescue(view: PlanView, partition: number, record: PartitionRecord): Task['replacement'] {
   if (presentVoters(view, record).length < fenceQuorum(record.voters.length)) return null;
   const lost = record.voters.find((voter) => lossOf(view, voter) !== '');
-  // One voter more than desired: the others are a majority without it.
+  // There is a surplus voter, so the others form a majority without the lost one.
   const isSurplus = record.voters.length > view.record.replicationFactor;
   if (lost !== undefined && isSurplus) return { leaving: lost, joining: null };
   const desired = view.desired?.[partition]?.voters ?? [];
@@ -121,7 +126,7 @@ export function planRescue(view: PlanView, partition: number, record: PartitionR
   return lost === undefined || joining === null ? null : { leaving: lost, joining };
 }
 
-/** A voter that the desired placement does not have; never the primary, which hands over first. */
+/** Returns a voter that is not in the desired placement. It is never the primary, which hands over first. */
 function leavingVoter(view: PlanView, record: PartitionRecord, desired: readonly string[]): Identity | null {
   const mayLeave = (voter: Identity) => voter.id !== record.primary.id || !holds('chosen-stays-voter');
   const surplus = record.voters.filter((voter) => !desired.includes(voter.id) && mayLeave(voter));
@@ -138,11 +143,11 @@ function joiningWorker(
   const candidates = desired.filter(
     (id) => !record.voters.some((voter) => voter.id === id) || id === lost?.id,
   );
-  // The worker that lost its store is refilled itself: nothing else moves.
+  // Prefer rebuilding on the worker that lost its store, so that nothing else has to move.
   const ordered = candidates.sort((a, b) => Number(b === lost?.id) - Number(a === lost?.id));
   for (const id of ordered) {
     const facts = view.workers.get(id);
-    // Named in the record, it would pass for one of this cluster, whatever it is.
+    // Only verified stores may join: once listed in the ring, any store is treated as part of this cluster.
     if (facts === undefined || facts.storeId === '' || !isSteady(facts) || !isVouched(facts)) continue;
     if (facts.retirement !== '') continue;
     const joining = { id, storeId: facts.storeId };
@@ -158,7 +163,7 @@ function followLearners(
   plan: ReplacementPlan,
 ): void {
   const report = servingReport(view, partition);
-  // Without a quorum nothing is held while it changes; whoever has begun just now has only not heard of it.
+  // Without a quorum, the change would not pause writes. Wait if a new controller merely lacks heartbeats.
   if (!hasQuorum(view, record) && isUnheard(view, record)) return;
   for (const learner of record.learners) {
     const useless = whyUseless(view, partition, record, learner);
@@ -175,7 +180,7 @@ function followLearners(
   }
 }
 
-/** The voter whose place a learner takes; none where there are too few voters. */
+/** Selects the voter that a learner replaces. `leaving` is null if the partition has too few voters. */
 function whoLeavesFor(view: PlanView, partition: number, record: PartitionRecord, learner: Identity) {
   const desired = view.desired?.[partition]?.voters ?? [];
   const former = record.voters.find((voter) => voter.id === learner.id);
@@ -202,7 +207,7 @@ function whyUseless(view: PlanView, partition: number, record: PartitionRecord, 
   if (!desired.includes(learner.id)) return 'the placement changed';
   const { leaving } = whoLeavesFor(view, partition, record, learner);
   const full = record.voters.length >= view.record.replicationFactor;
-  // The primary is the one that has to go: it hands over first, and the learner stays.
+  // If the primary has to leave, keep the learner while the primary hands over.
   const waits = !desired.includes(record.primary.id);
   return leaving === null && full && !waits ? 'nobody has to go' : '';
 }
@@ -221,12 +226,14 @@ function replacementTask(view: PlanView, partition: number, record: PartitionRec
   };
 }
 
-/** There are too few voters, or a single one, which can hand over only to a second. */
+/**
+ * Returns whether a voter may be added: there are too few, or a single voter needs a second to hand over to.
+ */
 function mayGrow(view: PlanView, record: PartitionRecord): boolean {
   return record.voters.length < Math.max(2, view.record.replicationFactor);
 }
 
-/** A learner that has no voter to replace would make the configuration larger than desired. */
+/** Returns whether a task may start. It must neither remove the primary nor add more voters than desired. */
 export function mayStart(view: PlanView, task: Task): boolean {
   const record = view.record.partitions[task.partition];
   const replacement = task.replacement;

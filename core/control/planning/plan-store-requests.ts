@@ -1,7 +1,7 @@
 /**
- * What workers may let go of for good: replicas that the record leaves out, stores that cannot be believed,
- * and the files of such stores. Each may be the last whole copy, so it is asked for only while a quorum of
- * the others is in sync.
+ * Plans the commands that let workers discard data: replicas that are no longer in the ring, untrusted local
+ * stores, and the files of quarantined stores. Any of these could be the last complete copy, so a command is
+ * sent only while a quorum of the other replicas is in sync.
  */
 import type { ControlRequestOf } from '../../protocol/control-message.js';
 import type { Identity, PartitionRecord, WorkerId } from '../../ring/ring-record.js';
@@ -40,7 +40,7 @@ function revocation(view: PlanView): StoreRequest[] {
 function deletions(view: PlanView): StoreRequest[] {
   return view.workers.all().flatMap((facts) => {
     if (facts.liveness !== 'alive' || facts.store === null) return [];
-    // It is not known yet whose it is.
+    // The store has not been verified yet.
     if (facts.doubt === '' && !isVouched(facts)) return [];
     const requests =
       facts.doubt === '' ? [removal(view, facts), deletion(view, facts)] : [givingUp(view, facts)];
@@ -76,9 +76,9 @@ function isDispensable(view: PlanView, store: Identity): boolean {
 }
 
 /**
- * The oldest store that lies beside the one in use is in the way. The worker's own replicas do not count:
- * they may be waiting for just that room. One that may hold what no other has stays, whatever is lacking, and
- * since a loss was accepted any of them may.
+ * Plans the deletion of the oldest quarantined store when the disk is short of space. The worker's own
+ * replicas are not counted, because they may be waiting for exactly that space. A store that may have unique
+ * data is never deleted, and after a confirmed data loss that applies to all of them.
  */
 function deletion(
   view: PlanView,
@@ -95,8 +95,8 @@ function deletion(
 }
 
 /**
- * Enough of the other voters are there and synced in the recorded configuration, or in a later attempt, to
- * meet every quorum that committed anything in it: together they hold all of it.
+ * Returns whether a fence quorum of the other voters is up and synced in the ring's configuration or a later
+ * attempt. It intersects every commit quorum, so together these voters have every committed write.
  */
 function isWholeWithout(
   view: PlanView,
@@ -106,14 +106,14 @@ function isWholeWithout(
 ): boolean {
   const { epoch, voters } = record;
   if (!holds('give-up-needs-quorum')) return true;
-  // Each of them may hold the most.
+  // After a confirmed loss, any remaining store may have the most data.
   if (isLossAccepted(record)) return false;
   const synced = voters.filter((voter) => {
     const facts = view.workers.get(voter.id);
-    // One of them would know if the document were an older copy, which leaves out who was added since.
+    // Require compared voters, which would reveal a stale ring that omits voters added since.
     const isCounted = isPresent(facts, voter) && facts?.complete === true && facts.compared;
     if (sameIdentity(voter, without) || !isCounted) return false;
-    // Rows that cannot be read are not held.
+    // A corrupt replica does not count.
     const replica = facts.replicas.get(partition);
     return (replica?.syncedEpoch ?? 0) >= epoch && replica?.corrupt !== true;
   });

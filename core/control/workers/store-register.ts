@@ -1,8 +1,8 @@
 /**
- * What a controller knows of every worker's store, to tell a disk from an older image of itself: its newest
- * run, and how far its log had come. It stands beside the ring record too, for the next controller. A store
- * gets its vote once it was compared with all of this by a controller that has read the document since it was
- * opened.
+ * Tracks the latest boot and log position of every local store, in order to detect a disk that was rolled
+ * back to an earlier state. This is also persisted in the ring metadata, for the next controller. A store may
+ * vote only after a controller that has read the ring since the store was opened has checked it against this
+ * state.
  */
 import type { WorkerReportOf } from '../../protocol/control-message.js';
 import type { Emit } from '../control-event.js';
@@ -17,18 +17,21 @@ import type { WorkerDirectory, WorkerFacts } from './worker-directory.js';
 
 type StoreReport = WorkerReportOf<'store'>;
 
-/** Of one worker: the ones seen last. */
+/** Maximum number of local stores tracked per worker. The most recently seen are kept. */
 const storesMax = 4;
 const saveEveryMs = 60_000;
 
 export class StoreRegister {
   private stores: KnownStore[] = [];
   private homes: string[] = [];
-  /** They stand in the document. */
+  /** Whether `homes` is known to be complete, because ring metadata has been read or written. */
   private knowsHomes = false;
-  /** New with each ring that is made or rebuilt, and in each new home. '' until a change was written. */
+  /**
+   * The cluster incarnation. It changes when the ring is created or recovered, or moves to a new deployment,
+   * and is '' until the metadata is first read or written.
+   */
   life = '';
-  /** By partition. */
+  /** Confirmed data losses, by partition. */
   private readonly losses = new Map<number, AcceptedLoss>();
   private epochsAbove = 0;
   private isSaved = true;
@@ -41,7 +44,7 @@ export class StoreRegister {
     private readonly emit: Emit,
   ) {}
 
-  /** The document was read or written: what stands beside it counts as if it had been heard. */
+  /** Merges persisted ring metadata, which is treated as if the workers had reported it. */
   inherit(notes: RingNotes | null): void {
     this.life = notes?.life ?? this.life;
     this.epochsAbove = notes?.epochsAbove ?? this.epochsAbove;
@@ -54,14 +57,16 @@ export class StoreRegister {
     }
   }
 
-  /** Of a ring that is made or rebuilt from stores that had these homes. */
+  /**
+   * Starts a new incarnation for a ring that is created or recovered from stores of the deployments `homes`.
+   */
   beginLife(homes: readonly string[], epochsAbove: number): void {
     this.life = '';
     this.epochsAbove = epochsAbove;
     for (const home of homes) if (!this.homes.includes(home)) this.homes.unshift(home);
   }
 
-  /** To be written with the next change of the record. */
+  /** Returns the metadata to persist with the next change of the ring. */
   notes({ version, partitions }: RingRecord): RingNotes {
     partitions.forEach((partition, index) => this.noteLoss(index, partition));
     const isNewHome = this.home !== '' && !this.homes.includes(this.home);
@@ -73,14 +78,18 @@ export class StoreRegister {
     return this.hasLoss ? { ...notes, losses: [...this.losses.values()].slice(-lossesMax) } : notes;
   }
 
-  /** With the very change by which a person accepts it: later the partition has newer attempts. */
+  /**
+   * Records a loss in the same swap that confirms it, because the partition has higher attempts afterwards.
+   */
   private noteLoss(partition: number, record: PartitionRecord): void {
     const code = record.primary.storeId;
     if (isLossAccepted(record) && this.losses.get(partition)?.code !== code)
       this.losses.set(partition, { partition, code, epoch: record.attempt });
   }
 
-  /** Grows with each loss: what was backed up before does not lead to what there is now. */
+  /**
+   * Timeline number. It increases with each loss, because earlier backups do not lead to the current state.
+   */
   get branch(): number {
     return [...this.losses.values()].reduce((sum, { epoch }) => sum + epoch + 1, 0);
   }
@@ -99,11 +108,11 @@ export class StoreRegister {
     return !this.isSaved && now - this.savedAt >= saveEveryMs;
   }
 
-  /** Answers whether the document has to be read before the store can be compared. */
+  /** Records a store report. Returns whether the ring must be reread before the store can be checked. */
   heard(facts: WorkerFacts, report: StoreReport, now: number): boolean {
     const before = facts.store;
     const isFirst = before?.report.runId !== report.runId;
-    // Within a run it only grows, and a vote that was given stays: this one was overtaken.
+    // Ignore a reordered report: within one boot, the position only increases and a granted vote remains.
     const hadVote = before?.report.votes === true && !report.votes;
     if (!isFirst && (report.position < before.report.position || hadVote)) return false;
     const isRetiring = report.doubt.startsWith(retiringPrefix);
@@ -120,8 +129,9 @@ export class StoreRegister {
   }
 
   /**
-   * Tells stores that have no vote yet whether they get it. `readAt`: when the reading of the document began
-   * that `record` is known by.
+   * Checks the stores that have no vote yet, and notifies each of the result.
+   *
+   * @param readAt - Start time of the read or swap that confirmed `record`.
    */
   compare(record: RingRecord, readAt: number): void {
     this.believeWhatIsLeft(record);
@@ -130,9 +140,9 @@ export class StoreRegister {
       facts.isOfAnotherCluster = store !== null && this.isOfAnotherCluster(facts, store.report, record);
       if (store === null || store.report.votes || store.report.doubt !== '' || readAt < store.heardAt)
         continue;
-      // What it holds is not known yet.
+      // Wait until an unknown store has reported all its replicas.
       if (!facts.complete && this.isStranger(facts.id, facts.storeId, record)) continue;
-      // Who was added after an older copy of the document was made looks the same.
+      // If the ring is a stale copy, a store that was added later also looks like a leftover.
       if (this.isLeftOver(facts, record) && !isConfirmedByVoters(record, this.workers)) continue;
       if (facts.doubt === '') {
         facts.doubt = this.doubtOf(facts, store.report, record);
@@ -156,8 +166,8 @@ export class StoreRegister {
   }
 
   /**
-   * Where a loss was accepted, the disks that are there are the newest, whatever was heard of them before:
-   * all are told to take them for that.
+   * After a confirmed loss, treats the remaining stores as current regardless of their earlier reports, and
+   * instructs all workers to trust them.
    */
   private believeWhatIsLeft({ partitions }: RingRecord): void {
     const named = partitions.filter(isLossAccepted).flatMap(({ voters }) => voters);
@@ -176,7 +186,7 @@ export class StoreRegister {
     }
   }
 
-  /** Why the store cannot be what it says; '' if all fits. */
+  /** Returns why the store cannot be trusted, or '' if it passes all checks. */
   private doubtOf(facts: WorkerFacts, report: StoreReport, record: RingRecord): string {
     const { id } = facts;
     const { storeId, home, runs } = report;
@@ -187,7 +197,7 @@ export class StoreRegister {
     return known === undefined ? '' : doubtByRuns(known, runs);
   }
 
-  /** Nobody knows the store, and it has served before this ring, or in a newer one. */
+  /** Returns whether the store is unknown, and has served before this ring existed or in a newer ring. */
   private isLeftOver({ id, storeId, ringVersion, replicas }: WorkerFacts, record: RingRecord): boolean {
     const synced = Math.max(0, ...[...replicas.values()].map(({ syncedEpoch }) => syncedEpoch));
     const isEarlier = synced > 0 && synced <= this.epochsAbove;
@@ -198,7 +208,9 @@ export class StoreRegister {
     return this.find(id, storeId) === undefined && !isNamedIn(record, { id, storeId });
   }
 
-  /** No other store of this cluster need have what it holds. */
+  /**
+   * Returns whether an untrusted store is from another cluster, so that its data may exist nowhere else here.
+   */
   private isOfAnotherCluster(
     { id, doubt }: WorkerFacts,
     { storeId, home }: StoreReport,
@@ -207,15 +219,15 @@ export class StoreRegister {
     return doubt !== '' && (!this.isOurs(home) || this.isStranger(id, storeId, record));
   }
 
-  /** Accepts any home if the list of homes was lost with the ring's metadata. */
+  /** Returns whether a deployment ID belongs to this cluster. Accepts any if the ring metadata was lost. */
   private isOurs(home: string): boolean {
     if (!this.knowsHomes || !holds('vote-needs-known-home')) return true;
     return home === '' || home === this.home || this.homes.includes(home);
   }
 
   /**
-   * What the worker holds can show that the document is out of date: its store is named there, and did not
-   * serve a copy of the cluster meanwhile.
+   * Returns whether the worker's state can serve as evidence that the ring is outdated: its store is listed
+   * in the ring, and has not been used in a clone of the cluster.
    */
   isProof({ id, storeId, runId, store }: WorkerFacts, record: RingRecord): boolean {
     if (!isNamedIn(record, { id, storeId })) return false;
@@ -240,7 +252,7 @@ export class StoreRegister {
   }
 }
 
-/** Of each partition so many voters were heard that one would know of a newer configuration. */
+/** Returns whether every partition has a fence quorum of compared voters, which would reveal a newer ring. */
 function isConfirmedByVoters(record: RingRecord, workers: WorkerDirectory): boolean {
   return record.partitions.every(({ voters }) => {
     const heard = voters.filter((voter) => isCompared(workers.get(voter.id), voter));

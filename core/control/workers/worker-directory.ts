@@ -1,72 +1,72 @@
 /**
- * What the controller knows of each worker: from the platform, from its stream, from its reports. Facts
- * alone; whether a worker counts as alive is the failure detector's to say.
+ * The controller's state for each worker, collected from the platform, the worker's connection and its
+ * reports. It only records observations. The failure detector decides whether a worker is alive.
  */
 import type { ConfigurationKind } from '../../protocol/configuration-kind.js';
 import type { ReplicaReport, WorkerReportOf } from '../../protocol/control-message.js';
 import type { Identity, WorkerId } from '../../ring/ring-record.js';
 import type { WorkerExpectation } from '../control-event.js';
 
-/** unknown: never heard yet. */
+/** The failure detector's verdict. `unknown` means that no message has been received yet. */
 export type Liveness = 'unknown' | 'alive' | 'suspected' | 'dead';
 
 export interface PeerView {
   connected: boolean;
-  /** Since when it has been so, by this controller's clock. */
+  /** Time of the last change of `connected`, on the controller's monotonic clock. */
   since: number;
 }
 
 export interface WorkerFacts {
   readonly id: WorkerId;
   expected: WorkerExpectation | null;
-  /** The direct stream is open. */
+  /** Whether the direct connection is open. */
   connected: boolean;
-  /** Another worker through which its last word came; null if directly. */
+  /** The worker that relayed the last message, or null if it arrived directly. */
   via: WorkerId | null;
-  /** '' until it was heard. */
+  /** ID of the local store, or '' until the worker has reported it. */
   storeId: string;
   bootCount: number;
   runId: string;
   heardAt: number;
   ringVersion: number;
   ringSentAt: number;
-  /** The document of who may do what that it holds, as far as it has told. */
+  /** The access policy that the worker last reported, or null if it has not reported one. */
   access: { version: number; hash: string } | null;
-  /** When this run of it was sent one last. */
+  /** Time at which the access policy was last sent to this boot. */
   accessSentAt: number;
-  /** The kinds of configuration that it rejects, as last reported by this run. */
+  /** The kinds of configuration that the worker rejects, as last reported by this boot. */
   rejectedConfiguration: readonly ConfigurationKind[];
-  /** All its replicas are known, for this run of it. */
+  /** Whether this boot has reported all its replicas. */
   complete: boolean;
-  /** What it had promised before was held against the document. */
+  /** Whether the worker's earlier promises have been compared with the ring. */
   compared: boolean;
-  /** How often it has told of all its replicas. */
+  /** Number of complete replica reports received. */
   completeReports: number;
   reportAskedAt: number;
   replicas: Map<number, ReplicaReport>;
   peers: Map<WorkerId, PeerView>;
-  /** When it told of them last. */
+  /** Time at which the worker last reported its peer connections. */
   peersAt: number;
-  /** What this run said of its store last, and when it said so first; null before its first report. */
+  /** This boot's latest store report and the time of its first one, or null if there has been none. */
   store: { report: WorkerReportOf<'store'>; heardAt: number } | null;
-  /** Why its store has no vote and will not get one; '' if nothing speaks against it. */
+  /** Reason why the store is not trusted and will not get a vote, or '' if there is none. */
   doubt: string;
   /** Why its store must be replaced although it still votes; '' if it need not. */
   retirement: string;
-  /** It belongs to a copy of this cluster, or to an earlier one. */
+  /** Whether the store belongs to a clone of this cluster or to an earlier cluster. */
   isOfAnotherCluster: boolean;
   leaving: boolean;
   diskFull: boolean;
-  /** By this controller's clock; means nothing while the disk is not full. */
+  /** Monotonic time at which the disk was reported full. Meaningful only if `diskFull` is true. */
   diskFullSince: number;
   liveness: Liveness;
-  /** Since when it counts as dead. */
+  /** Time at which the worker was declared dead, or null if it is not dead. */
   deadAt: number | null;
-  /** It had been there before it was taken for dead. */
+  /** Whether the worker had reported before it was declared dead. */
   missed: boolean;
-  /** Why it counts as dead: nobody is there, or it just said nothing. */
+  /** Evidence on which the worker was declared dead: a refused connection, or probe timeouts. */
   lostBy: 'refusal' | 'silence' | null;
-  /** Lost with all others: until then it may be back by itself. */
+  /** End of the grace period for a worker that became unresponsive together with all others. */
   awaitedUntil: number;
 }
 
@@ -120,7 +120,7 @@ export class WorkerDirectory {
     return [...this.workers.values()];
   }
 
-  /** Facts of a worker, new ones if it was not known; undefined beyond the most workers a ring can name. */
+  /** Returns a worker's state, and creates it if necessary. Returns undefined if `workersMax` is reached. */
   ensure(id: WorkerId, now: number): WorkerFacts | undefined {
     const known = this.workers.get(id);
     if (known !== undefined) return known;
@@ -141,7 +141,7 @@ export class WorkerDirectory {
     }
   }
 
-  /** Forgets workers that are neither expected, nor connected, nor named. */
+  /** Removes the workers that are neither expected, connected nor members of the ring. */
   forget(isNamed: (id: WorkerId) => boolean): void {
     for (const facts of this.workers.values()) {
       if (facts.expected === null && !facts.connected && !isNamed(facts.id)) this.workers.delete(facts.id);
@@ -150,15 +150,17 @@ export class WorkerDirectory {
 }
 
 /**
- * Is this who speaks on the open stream, or, without one, no earlier run of the store known? A late word says
- * nothing.
+ * Returns false for a stale message: one that is not from the boot on the open connection or, without a
+ * connection, is from an earlier boot of the known store.
  */
 export function isCurrent(facts: WorkerFacts, storeId: string, bootCount: number): boolean {
   if (facts.connected) return facts.storeId === storeId && facts.bootCount === bootCount;
   return facts.storeId !== storeId || bootCount >= facts.bootCount;
 }
 
-/** The store and run that speak now; what was known of another run is dropped. */
+/**
+ * Records the worker's current store and boot. If they have changed, the state of the old boot is discarded.
+ */
 export function identify(facts: WorkerFacts, storeId: string, bootCount: number): void {
   if (facts.storeId === storeId && facts.bootCount === bootCount) return;
   facts.storeId = storeId;
@@ -180,6 +182,7 @@ export function identify(facts: WorkerFacts, storeId: string, bootCount: number)
   facts.diskFull = false;
 }
 
+/** Records that a message has arrived from the worker, directly or through `via`, and marks it alive. */
 export function heard(facts: WorkerFacts, via: WorkerId | null, now: number): void {
   facts.heardAt = Math.max(facts.heardAt, now);
   if (via === null || !facts.connected) facts.via = via;
@@ -187,7 +190,7 @@ export function heard(facts: WorkerFacts, via: WorkerId | null, now: number): vo
   facts.deadAt = null;
 }
 
-/** Takes in a heartbeat: all replicas, or those that changed. Answers whether it tells anything new. */
+/** Merges a heartbeat with all replicas or only the changed ones. Returns whether anything has changed. */
 export function mergeHeartbeat(
   facts: WorkerFacts,
   heartbeat: WorkerReportOf<'heartbeat'>,
@@ -228,23 +231,23 @@ function summary(facts: WorkerFacts): string {
   return [facts.runId, facts.ringVersion, facts.leaving, facts.diskFull, facts.complete].join();
 }
 
-/** It may be reached and speaks under the identity given. */
+/** Returns whether the worker is alive or only suspected, and runs with this trusted local store. */
 export function isPresent(facts: WorkerFacts | undefined, identity: Identity): boolean {
   if (facts?.storeId !== identity.storeId || facts.doubt !== '') return false;
   return facts.liveness === 'alive' || facts.liveness === 'suspected';
 }
 
-/** What this store had promised was held against the document, since the worker was started. */
+/** Returns whether this store's promises have been compared with the ring since the worker started. */
 export function isCompared(facts: WorkerFacts | undefined, { storeId }: Identity): boolean {
   return facts?.storeId === storeId && facts.compared;
 }
 
-/** The role can be given to it: alive, staying, with room on its disk. */
+/** Returns whether the worker can take on a role: it is alive, is staying and has free disk space. */
 export function isFit(facts: WorkerFacts | undefined): boolean {
   return facts?.liveness === 'alive' && !facts.leaving && !facts.diskFull && facts.expected?.wish === 'stay';
 }
 
-/** Alive, staying, with room, and everything about it known: nothing about it is waited for. */
+/** Returns whether the worker is fit and has reported all its replicas, so nothing about it is pending. */
 export function isSteady(facts: WorkerFacts): boolean {
   return isFit(facts) && facts.complete;
 }

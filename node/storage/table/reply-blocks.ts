@@ -3,7 +3,7 @@
  * one row, so a request with an idempotency key costs the table little more than one without.
  *
  * A block is JSON, for manual inspection and for the `remembered_replies` view. It is stored with the hashes
- * of its idempotency keys, which are all that a primary keeps in memory (`reply-index.ts`).
+ * of its idempotency keys, the only part that a primary keeps in memory (`reply-index.ts`).
  */
 import { crc32 } from 'node:zlib';
 import type Database from 'better-sqlite3';

@@ -96,7 +96,7 @@ class TableWriter {
   }
 
   /**
-   * Handles the queued requests. One that is blocked by a full disk or a lock is retried and blocks all later
+   * Handles the queue in order. A request blocked by a full disk or a lock is retried and delays all later
    * ones, because senders rely on the order.
    */
   private work(): void {
