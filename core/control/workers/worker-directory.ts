@@ -150,7 +150,7 @@ export class WorkerDirectory {
 }
 
 /**
- * Returns false for a stale message: one that is not from the boot on the open connection or, without a
+ * Returns false for a stale message, which is not from the boot on the open connection or, without a
  * connection, is from an earlier boot of the known store.
  */
 export function isCurrent(facts: WorkerFacts, storeId: string, bootCount: number): boolean {
