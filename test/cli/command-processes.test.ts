@@ -13,6 +13,7 @@ import { append, claim, connect, withLock } from '@kvorum/client';
 import { MemoryStore } from '@kvorum/client/testing';
 import { eventually } from '../process/cluster.js';
 import { program } from './command.js';
+import { itWith } from '../support/needs.js';
 
 const directory = mkdtempSync(path.join(tmpdir(), 'kvorum-processes-'));
 const store = new MemoryStore();
@@ -116,20 +117,19 @@ it('`work` stops the processes of a job on SIGTERM, and does not count the attem
 });
 
 // Orphans of an interactive command are found on Linux only, and `script` from util-linux creates the terminal.
-if (process.platform === 'linux')
-  it('an interactive command reads /dev/tty and receives Ctrl-C', async () => {
-    const script = '(sh loop orphaned &); read answer < /dev/tty; echo $answer > answer; sh loop foreground';
-    const line = `exec '${process.execPath}' '${program}' lock terminal -- sh -c '${script}'`;
-    const terminal = start('script', ['-qec', line, '/dev/null'], 'pipe');
-    const orphan = await pidOf('orphaned');
-    terminal.stdin?.write('yes\n');
-    const foreground = await pidOf('foreground');
-    terminal.stdin?.write('\x03');
-    expect(await once(terminal, 'exit')).toEqual([130, null]);
-    expect(readFileSync(path.join(directory, 'answer'), 'utf8')).toBe('yes\n');
-    expect([isRunning(foreground), isRunning(orphan), await kv.get('terminal')]).toEqual([
-      false,
-      false,
-      undefined,
-    ]);
-  });
+itWith('linux')('an interactive command reads /dev/tty and receives Ctrl-C', async () => {
+  const script = '(sh loop orphaned &); read answer < /dev/tty; echo $answer > answer; sh loop foreground';
+  const line = `exec '${process.execPath}' '${program}' lock terminal -- sh -c '${script}'`;
+  const terminal = start('script', ['-qec', line, '/dev/null'], 'pipe');
+  const orphan = await pidOf('orphaned');
+  terminal.stdin?.write('yes\n');
+  const foreground = await pidOf('foreground');
+  terminal.stdin?.write('\x03');
+  expect(await once(terminal, 'exit')).toEqual([130, null]);
+  expect(readFileSync(path.join(directory, 'answer'), 'utf8')).toBe('yes\n');
+  expect([isRunning(foreground), isRunning(orphan), await kv.get('terminal')]).toEqual([
+    false,
+    false,
+    undefined,
+  ]);
+});
