@@ -10,7 +10,7 @@ import type { History } from '../workloads/history.js';
 import { prefixes } from '../workloads/keys.js';
 import { Workloads } from '../workloads/workloads.js';
 import type { Environment, Mix } from '../workloads/workloads.js';
-import { ProcessCluster, sleep } from './cluster.js';
+import { eventually, ProcessCluster, sleep } from './cluster.js';
 
 const durationMs = 1_000 * Number(process.env.KVORUM_TEST_SOAK_SECONDS ?? 60);
 const mix: Mix = {
@@ -42,28 +42,35 @@ function recordStalls({ pauses }: History): () => void {
   return () => clearInterval(timer);
 }
 
-async function restart(worker: string, signal: NodeJS.Signals): Promise<void> {
-  const pid = await cluster.pidOf(worker);
-  process.kill(pid, signal);
+/** Waits until the controller is connected to the worker. */
+function pidOf(worker: string): Promise<number> {
+  return eventually(`the process of ${worker}`, () => cluster.pidOf(worker));
+}
+
+async function restartGracefully(worker: string): Promise<void> {
+  const pid = await pidOf(worker);
+  process.kill(pid, 'SIGTERM');
   await cluster.backAfter(worker, pid);
 }
 
 /** Injects faults until `endsAt`, with a rolling restart halfway. Returns the number of kills. */
 async function injectFaults(history: History, workers: string[], endsAt: number): Promise<number> {
-  const disrupt = async (fault: () => Promise<unknown>) => {
-    history.setHealthy(false, now());
+  const disrupt = async (name: string, fault: () => Promise<unknown>) => {
+    const start = now();
+    history.setHealthy(false, start);
     await fault();
     await cluster.fullyReplicated();
     history.setHealthy(true, now());
+    process.stdout.write(`soak test: recovered from ${name} in ${Math.round(now() - start)} ms\n`);
   };
   let kills = 0;
   const killUntil = async (time: number) => {
     do {
       await sleep(random.between(1_000, 5_000));
       const victims = random.shuffled(workers).slice(0, random.pick([1, 1, 1, 2, workers.length]));
-      await disrupt(async () => {
+      await disrupt(`a kill of ${victims.join(', ')}`, async () => {
         const controller = random.chance(0.2) ? await cluster.controllerPid() : undefined;
-        const pids = await Promise.all(victims.map((worker) => cluster.pidOf(worker)));
+        const pids = await Promise.all(victims.map(pidOf));
         for (const pid of controller === undefined ? pids : [...pids, controller])
           process.kill(pid, 'SIGKILL');
         await Promise.all(victims.map((worker, index) => cluster.backAfter(worker, pids[index] ?? 0)));
@@ -72,7 +79,7 @@ async function injectFaults(history: History, workers: string[], endsAt: number)
     } while (now() < time);
   };
   await killUntil(endsAt - durationMs / 2);
-  for (const worker of workers) await disrupt(() => restart(worker, 'SIGTERM'));
+  for (const worker of workers) await disrupt(`a restart of ${worker}`, () => restartGracefully(worker));
   await killUntil(endsAt);
   return kills;
 }

@@ -106,12 +106,12 @@ export class Workloads {
 
   /** Stops all processes except the watchers, and resolves when their calls have returned. */
   async stopWriters(): Promise<void> {
-    await this.audit(() => Promise.resolve(this.writing.abort()));
+    await this.abort(this.writing);
     await Promise.all(this.writers);
   }
 
   async stopWatchers(): Promise<void> {
-    await this.audit(() => Promise.resolve(this.watching.abort()));
+    await this.abort(this.watching);
     await Promise.all(this.watchers);
   }
 
@@ -126,7 +126,9 @@ export class Workloads {
 
   /** Writes a key with a TTL in seconds. */
   writeWithTtl(key: string, ttl: number): Promise<void> {
-    return this.audit(async (actor) => void (await actor.put(key, { ttl })));
+    return this.audit(async (actor) => {
+ await actor.put(key, { ttl });
+ });
   }
 
   /** Records the remaining TTL of a key. */
@@ -159,6 +161,14 @@ export class Workloads {
       if (kind === 'stream') return follow(actor, prefix, streamChanges(actor, prefix), view);
       if (kind === 'changes') return follow(actor, prefix, watch(kv, { prefix, signal }));
       return follow(actor, prefix, watch(kv, { prefix, signal, initial: true }), view);
+    });
+  }
+
+  /** Aborts inside a process, because the listeners of the signal use its timers. */
+  private abort(controller: AbortController): Promise<void> {
+    return this.audit(() => {
+      controller.abort();
+      return Promise.resolve();
     });
   }
 

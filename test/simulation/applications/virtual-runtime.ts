@@ -45,7 +45,7 @@ export class VirtualRuntime {
     let dueAt = this.clock.now() + delayMs;
     const fire = () => {
       if (timer.isCleared) return;
-      if (dueAt - this.clock.now() > timerPrecisionMs) return wait();
+      if (dueAt - this.clock.now() > timerPrecisionMs) { wait(); return; }
       dueAt = this.clock.now() + delayMs;
       if (repeats) wait();
       this.scheduler.expectMicrotasks();
