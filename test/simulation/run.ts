@@ -119,7 +119,7 @@ class SeedRun {
     await this.workAfterHealing();
     await this.readEverything();
     await this.awaitWhole('end', healBoundMs);
-    if (applications.isEnabled && applications.isCheckable)
+    if (applications.isCheckable)
       await this.awaitTask('reading the final state', applications.workloads.readFinalState());
     applications.check();
     await this.awaitTask('stopping the watchers', applications.workloads.stopWatchers());

@@ -127,8 +127,8 @@ export class Workloads {
   /** Writes a key with a TTL in seconds. */
   writeWithTtl(key: string, ttl: number): Promise<void> {
     return this.audit(async (actor) => {
- await actor.put(key, { ttl });
- });
+      await actor.put(key, { ttl });
+    });
   }
 
   /** Records the remaining TTL of a key. */

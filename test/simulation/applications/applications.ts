@@ -21,11 +21,6 @@ export class Applications implements Environment {
     this.transport = new Transport(world, random.fork('transport'));
   }
 
-  /** Whether this seed runs any application. */
-  get isEnabled(): boolean {
-    return Object.values(this.world.profile.applications.processes).some((count) => count > 0);
-  }
-
   readonly now = (): number => this.world.scheduler.now;
 
   spawn(...[name, main]: Parameters<Environment['spawn']>): Promise<void> {
@@ -69,10 +64,14 @@ export class Applications implements Environment {
     if (isHealthy && this.random.chance(0.9)) this.transport.resetSilentConnections();
   }
 
-  /** Whether the guarantees apply: no acknowledged data was given up, and no retry outlived its idempotency key. */
+  /**
+   * Whether there is a history to which the guarantees apply: the seed runs applications, gives up no acknowledged
+   * data, and no retry has outlived its idempotency key.
+   */
   get isCheckable(): boolean {
     const { profile, repeats } = this.world;
-    return !profile.restoresAll && !profile.losesMost && !repeats.hasLateRetry;
+    const hasProcesses = Object.values(profile.applications.processes).some((count) => count > 0);
+    return hasProcesses && !profile.restoresAll && !profile.losesMost && !repeats.hasLateRetry;
   }
 
   /** @throws SimulationFailure for the first violation in the history. */

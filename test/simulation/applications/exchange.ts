@@ -126,7 +126,10 @@ export class Exchange {
       if (this.isClosed) return void socket.destroy();
       if (this.fault === null) this.toClient(() => this.receive(bytes));
       else this.inject(this.fault);
-      if (!isCongested) { done(); return; }
+      if (!isCongested) {
+        done();
+        return;
+      }
       process.later(random.between(1, 200), 'send buffer drained', () => {
         scheduler.expectMicrotasks();
         done();

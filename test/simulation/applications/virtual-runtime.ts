@@ -45,7 +45,10 @@ export class VirtualRuntime {
     let dueAt = this.clock.now() + delayMs;
     const fire = () => {
       if (timer.isCleared) return;
-      if (dueAt - this.clock.now() > timerPrecisionMs) { wait(); return; }
+      if (dueAt - this.clock.now() > timerPrecisionMs) {
+        wait();
+        return;
+      }
       dueAt = this.clock.now() + delayMs;
       if (repeats) wait();
       this.scheduler.expectMicrotasks();

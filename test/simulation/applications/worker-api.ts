@@ -57,7 +57,10 @@ export class WorkerApi {
     const { gateway, process } = this.run;
     const { scheduler, profile } = this.world;
     const inProcess = (call: () => void) => {
-      if (process.isRunning) { call(); return; }
+      if (process.isRunning) {
+        call();
+        return;
+      }
       // The HTTP layer would turn a failed check into a 500.
       try {
         process.enter(call);

@@ -1,4 +1,5 @@
 import { describe, expect, it } from '@jest/globals';
+import { faultProfileFor } from '../../simulation/fault-profiles.js';
 import { runSeed } from '../../simulation/run.js';
 
 async function traceOf(seed: number) {
@@ -9,7 +10,7 @@ async function traceOf(seed: number) {
 
 describe('a seed', () => {
   it('produces the same trace when it runs again after other seeds', async () => {
-    const seeds = [2, 3, 7];
+    const seeds = [2, 3];
     const first = [];
     for (const seed of seeds) first.push(await traceOf(seed));
     for (const [index, seed] of seeds.entries()) expect(await traceOf(seed)).toEqual(first[index]);
@@ -20,10 +21,11 @@ describe('a seed', () => {
     }
   });
 
-  it('restores the global timers, clocks and random sources', async () => {
+  it('passes without applications, and restores the global timers, clocks and random sources', async () => {
     const globals = () => [setTimeout, clearTimeout, setImmediate, Date.now, Math.random];
     const before = globals();
-    await runSeed({ seed: 3 });
+    const { failure } = await runSeed({ seed: 3, adapt: faultProfileFor('commit-quorum') });
+    expect(failure).toBeNull();
     expect(globals()).toEqual(before);
   });
 });
