@@ -150,6 +150,17 @@ function transact(table: MemoryTable, _parameters: URLSearchParams, { body = '' 
     if (typeof number !== 'number') return number;
     numbers.push(number);
   }
+  const updates = operations.filter(
+    ({ op, ttl, ifAbsent, ifMatch }) =>
+      op === 'increment' || ttl === 'keep' || ifAbsent === true || ifMatch !== undefined,
+  );
+  const owners = [...conditions, ...updates, ...rows].map(({ key }) => table.get(key)?.owner);
+  if (operations.some(({ op, key }) => op === 'delete' && owners.includes(key)))
+    return problem(
+      400,
+      'malformed-body',
+      'A transaction that deletes an owner cannot read its dependent keys.',
+    );
   if (operations.length === 0) return answerOf({ rows });
   const version = table.nextVersion();
   const sums = numbers.values();

@@ -9,7 +9,7 @@ import { keyText } from '../core/protocol/entry.js';
 import { deadlineKey, isHidden } from '../core/protocol/expiry.js';
 import { claimKey } from '../core/protocol/queue.js';
 import { keysOfTie, markKey } from '../core/protocol/ties.js';
-import { keysOf, keysOfJobOperation, transactionOf } from '../core/protocol/transaction.js';
+import { keysOf, observedKeys, keysOfJobOperation, transactionOf } from '../core/protocol/transaction.js';
 import type { Transaction } from '../core/protocol/transaction.js';
 import { partitionOf } from '../core/ring/hash.js';
 import type { ReplicaMachine } from '../core/replication/replica-machine.js';
@@ -122,6 +122,13 @@ export class StoredKeys {
     const marks = this.marksOf(partition, keys);
     if (marks === 'corrupt') return marks;
     for (const [name, mark] of marks) rows.set(name, mark);
+    if (!transaction.operations.some(({ type }) => type === 'delete')) return rows;
+    // The deadline of a key names its owner, which the transaction may be deleting.
+    for (const key of observedKeys(transaction).map(deadlineKey)) {
+      const row = rows.get(keyText(key)) ?? this.rowInTable(partition, { ...operation, key });
+      if (row === 'corrupt') return row;
+      rows.set(keyText(key), row);
+    }
     return rows;
   }
 

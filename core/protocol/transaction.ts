@@ -129,6 +129,18 @@ export function keysOf({ conditions, operations, reads }: Transaction): Uint8Arr
   return [...keys.values()];
 }
 
+/** Returns the keys whose current state determines the outcome or the result of a transaction. */
+export function observedKeys({ conditions, operations, reads }: Transaction): Uint8Array[] {
+  const updates = operations.filter(({ type }) => type === 'increment' || type === 'keep');
+  return [...conditions, ...updates].map(({ key }) => key).concat(reads);
+}
+
+/**
+ * The `numbers` of a `noOwner` result that rejects a transaction because it deletes an owner and observes one
+ * of its dependent keys. It is not an outcome of its own, because a 0.2.0 coordinator could not decode that.
+ */
+export const observesDependentMarker = 1;
+
 /** Returns the keys that an operation on a job reads, other than the job, its TTL and its claim. */
 export function keysOfJobOperation({ type, key }: TransactionOperation): Uint8Array[] {
   if (type === 'release' || type === 'defer') return [attemptsKey(key)];

@@ -8,7 +8,12 @@ import { KvorumError } from '../../core/errors.js';
 import type { Limits } from '../../core/limits.js';
 import { keyText } from '../../core/protocol/entry.js';
 import type { NotApplied, Version, WriteOperation, WriteOutcome } from '../../core/protocol/operation.js';
-import { besideValueBytesMax, decodeResult, encodeTransaction } from '../../core/protocol/transaction.js';
+import {
+  besideValueBytesMax,
+  decodeResult,
+  encodeTransaction,
+  observesDependentMarker,
+} from '../../core/protocol/transaction.js';
 import type {
   Transaction,
   TransactionOperation,
@@ -168,7 +173,7 @@ function failedPut(expiry: Expiry | null, result: TransactionResult | null): Pre
 /** A transaction that the primary evaluated and did not apply. */
 export interface Rejected {
   type: 'rejected';
-  cause: Exclude<TransactionResult['outcome'], 'done'>;
+  cause: Exclude<TransactionResult['outcome'], 'done'> | 'observesDependent';
   /** The current rows of the keys that caused the rejection. Null if the cause does not reveal them. */
   rows: TransactionResult['rows'] | null;
 }
@@ -192,6 +197,8 @@ const causesWithRows = new Set<Rejected['cause']>(['condition', 'notNumber', 'ou
 export function evaluationOf(outcome: WriteOutcome): Evaluation {
   if (outcome.type === 'notApplied' || outcome.type === 'unknown') return outcome;
   const { outcome: cause = 'done', numbers = [], rows = [] } = resultOf(outcome) ?? {};
+  if (cause === 'noOwner' && numbers[0] === observesDependentMarker)
+    return { type: 'rejected', cause: 'observesDependent', rows: null };
   if (cause !== 'done') return { type: 'rejected', cause, rows: causesWithRows.has(cause) ? rows : null };
   return outcome.type === 'applied' ? { ...outcome, numbers, rows } : { type: 'unchanged', numbers, rows };
 }

@@ -89,6 +89,13 @@ export const endingCases: readonly ClientCase[] = [
       await batch(kv, [{ op: 'put', key: 'd', value: '1', with: 'owner' }]);
       await kv.update('a', () => 'updated');
       equal(await increment(kv, 'd'), 2);
+      await throws(InvalidRequestError, () =>
+        transaction(kv, async (t) => {
+          await t.get('d');
+          t.delete('owner');
+        }),
+      );
+      equal((await kv.get('d'))?.value, '2');
       await kv.delete('owner');
       for (const key of ['a', 'b', 'c', 'd']) equal(await kv.get(key), undefined);
     },

@@ -51,6 +51,12 @@ function deadlineOf(current: Row | null, hidden: Row | null): Deadline | null {
   return deadline !== null && isSameVersion(current?.version, deadline.version) ? deadline : null;
 }
 
+/** Returns whether `key` currently depends on one of `owners`. */
+export function dependsOnAny(key: Uint8Array, owners: readonly Owner[], of: Rows): boolean {
+  const owner = deadlineOf(of(key), of(deadlineKey(key)))?.owner;
+  return owner !== undefined && owners.some((each) => keyText(each.key) === owner);
+}
+
 function write(key: Uint8Array, value: Uint8Array, before: Row | null): Change {
   return { kind: 'put', created: before === null, key, contentType: '', value };
 }

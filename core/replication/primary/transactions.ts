@@ -10,7 +10,12 @@ import { clockKey, deadlineKey, parseDeadline } from '../../protocol/expiry.js';
 import type { Row, Version } from '../../protocol/operation.js';
 import { bytesOfKeyText, claimSecondsMax, jobKey } from '../../protocol/queue.js';
 import { markKey } from '../../protocol/ties.js';
-import { encodeResult, resultValuesMax } from '../../protocol/transaction.js';
+import {
+  encodeResult,
+  observedKeys,
+  observesDependentMarker,
+  resultValuesMax,
+} from '../../protocol/transaction.js';
 import type {
   Transaction,
   TransactionOperation,
@@ -34,7 +39,7 @@ import {
 import type { Moment } from './expiring.js';
 import { append, claim, defer, delayWritten, isTooMuch, redrive, release, renewClaim } from './jobs.js';
 import type { JobChanges } from './jobs.js';
-import { close, endTied, isClosed, isOwner, tie } from './ties.js';
+import { close, dependsOnAny, endTied, isClosed, isOwner, tie } from './ties.js';
 import type { Owner } from './ties.js';
 
 /** What the table shows, by the text of the key. */
@@ -101,8 +106,7 @@ export function evaluate(
     changes.push(...done.changes);
     state.record(done.changes);
   }
-  const { owners } = state;
-  if (owners.length > 0) return { changes: [], result: noValue, needSeq: state.newestSeq, owners };
+  if (state.owners.length > 0) return awaitDependents(transaction, state);
   const rows = state.rowsOf(reads);
   if (rows === null) return refused('tooLarge', []);
   const resultWith = (returned: TransactionRow[]) =>
@@ -117,6 +121,20 @@ export function evaluate(
   if (kept.length > resultBytesMax) kept = resultWith(jobKeys);
   if (kept.length > resultBytesMax) kept = resultWith([]);
   return { ...evaluated, kept };
+}
+
+/**
+ * Defers a transaction that deletes owners until their dependent keys are deleted; it is then evaluated again.
+ * One that observes such a key is rejected instead: it would see the effect of its own deletion, and could
+ * fail although keys are already gone.
+ */
+function awaitDependents(transaction: Transaction, state: CurrentState): Evaluated {
+  const { owners } = state;
+  const deleted = owners.filter(({ dueAt }) => dueAt === null);
+  if (!observedKeys(transaction).some((key) => dependsOnAny(key, deleted, (name) => state.of(name))))
+    return { changes: [], result: noValue, needSeq: state.newestSeq, owners };
+  const result = encodeResult({ outcome: 'noOwner', numbers: [observesDependentMarker], rows: [] });
+  return { changes: [], result, needSeq: state.newestSeq };
 }
 
 interface Performed extends JobChanges {

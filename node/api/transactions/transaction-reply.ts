@@ -20,6 +20,10 @@ const rejections: Record<Rejected['cause'], [ErrorCode, string]> = {
   ],
   notNumber: ['not-a-number', 'the value is not an integer'],
   noOwner: ['precondition-failed', causeTexts.noOwner],
+  observesDependent: [
+    'malformed-body',
+    'a transaction that deletes an owner cannot check, read or update its dependent keys; delete the owner separately',
+  ],
   tooLarge: ['body-too-large', 'the values that it reads are over 8 MiB'],
   outOfBounds: ['out-of-bounds', 'the number would leave its bounds'],
 };
@@ -54,6 +58,17 @@ export function rejectionReply(failure: TransactionFailure): Reply {
   return { ...reply, body: Buffer.from(`${JSON.stringify(body)}\n`) };
 }
 
+/** Returns the error response for a failed request to one key. A 412 has the current version as its ETag. */
+function keyRejectionReply(failure: TransactionFailure): Reply {
+  if (failure.type !== 'rejected' || failure.cause !== 'condition') return rejectionReply(failure);
+  // A list of versions yields one row for each.
+  const rows = failure.rows?.slice(0, 1) ?? null;
+  const reply = rejectionReply({ ...failure, rows });
+  const version = rows?.[0]?.version ?? null;
+  if (version === null) return reply;
+  return { ...reply, headers: [...reply.headers, 'ETag', `"${formatVersion(version)}"`] };
+}
+
 /** Returns the header that marks the response to a retry, or no header. */
 export function replayedField(result: { type: string; replayed?: boolean }): readonly string[] {
   return result.replayed === true ? ['Idempotency-Replayed', 'true'] : [];
@@ -73,7 +88,7 @@ export function transactionReply(_command: unknown, result: TransactionResult): 
 }
 
 export function incrementReply({ key }: IncrementCommand, result: IncrementResult): Reply {
-  if (result.type !== 'applied') return rejectionReply(result);
+  if (result.type !== 'applied') return keyRejectionReply(result);
   const version = formatVersion(result.version);
   const body = { key: textOf(key), value: result.value, version };
   return json(200, body, ['ETag', `"${version}"`, ...replayedField(result)]);
@@ -86,7 +101,7 @@ export function appendReply(_command: unknown, result: AppendResult): Reply {
 }
 
 export function releaseReply({ key, version }: ReleaseCommand, result: ReleaseResult): Reply {
-  if (result.type !== 'applied' && result.type !== 'unchanged') return rejectionReply(result);
+  if (result.type !== 'applied' && result.type !== 'unchanged') return keyRejectionReply(result);
   const text = formatVersion(result.type === 'applied' ? result.version : version);
   const deadLetter = result.type === 'applied' ? result.deadLetter : null;
   const body = {

@@ -175,3 +175,19 @@ it('one that waits for a mark is known to be tied before anything else is looked
   primary.write({ ...put('{s}'), type: 'delete', value: new Uint8Array(0) });
   expect(['{s}', '{s}a'].map((name) => primary.has(name))).toEqual([false, false]);
 });
+
+it('a transaction that deletes an owner and observes a dependent key is rejected before any deletion', () => {
+  const primary = new Primary();
+  primary.open(60_000);
+  primary.tie('{s}a', '{s}b');
+  const deletion = { ...plain, type: 'delete', key: session } as const;
+  const exists = (key: Uint8Array) => [{ key, version: null, exists: true }];
+  expect(primary.transact([deletion], exists(bytes('{s}a')))).toBe('noOwner');
+  const key = bytes('{s}b');
+  expect(primary.transact([deletion, { ...plain, type: 'put', key }, { ...plain, type: 'keep', key }])).toBe(
+    'noOwner',
+  );
+  expect(['{s}', '{s}a', '{s}b'].filter((name) => !primary.has(name))).toEqual([]);
+  expect(primary.transact([deletion], exists(session))).toBe('applied');
+  expect(['{s}', '{s}a', '{s}b'].filter((name) => primary.has(name))).toEqual([]);
+});
