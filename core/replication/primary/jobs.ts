@@ -130,8 +130,9 @@ export function release(
   if (held === null || wasRenewed) return { changes: at === 0 ? [] : [remove(dueKey(at, claimName(job)))] };
   if (at > moment.logTime) return { changes: [] };
   const current = state.of(job);
+  // Only expiry removes an obsolete record. A client would take that entry's version for the job's.
   if (current === null || !isSameVersion(current.version, held.version))
-    return { changes: removeRecord(claimName(job), stored) };
+    return { changes: at === 0 ? [] : removeRecord(claimName(job), stored) };
   const target = { job, current, state, moment };
   if (value.length > 0 && held.delivery !== null) return makeAvailable(target, held.attempts - 1);
   return giveUpIfExhausted(target, held) ?? makeAvailable(target, held.attempts);

@@ -90,14 +90,15 @@ type Page = Omit<RangeQuery, 'wanted' | 'bytesMax'>;
 function afterRow(query: Page, after: Uint8Array | null): Page {
   if (after === null) return query;
   const { range, prefix, delimiter, isReverse } = query;
-  const inRange =
-    Buffer.compare(after, range.start) >= 0 && Buffer.compare(after, range.end ?? placeBehindAll) < 0;
-  if (!inRange) throw malformed('after is no key of the range: it is the last one of the page before');
   const isLevel =
     delimiter.length > 0 &&
     after.length > prefix.length &&
     Buffer.from(after).subarray(-delimiter.length).equals(delimiter);
   const behind = isLevel ? (endOfPrefix(after) ?? placeBehindAll) : placeAfter(after);
+  // A level can sort before `start` and still contain keys of the range.
+  const inRange =
+    Buffer.compare(behind, range.start) > 0 && Buffer.compare(after, range.end ?? placeBehindAll) < 0;
+  if (!inRange) throw malformed('after is no key of the range: it is the last one of the page before');
   return { ...query, range: rangeFrom(range, isReverse ? after : behind, isReverse) };
 }
 

@@ -48,7 +48,10 @@ export class WatchStream implements ChangeSink, ReplySource {
   }
 
   rows(rows: readonly RangeRow[], cursor: string): boolean {
-    const events = rows.map((row) => Buffer.from(eventText('put', jsonRow(row, this.options.hasValues))));
+    const { hasValues } = this.options;
+    // As in the event for a change, the content type accompanies the value.
+    const data = (row: RangeRow) => jsonRow(hasValues ? row : { ...row, contentType: '' }, hasValues);
+    const events = rows.map((row) => Buffer.from(eventText('put', data(row))));
     return this.write([idLine(cursor), ...events]);
   }
 

@@ -193,6 +193,12 @@ describe('a listing', () => {
     expect((await keys(`${level}&reverse=true&after=logs/b/`)).keys).toEqual([{ prefix: 'logs/a/' }]);
   });
 
+  it('continues after a level that sorts before the start of the range', async () => {
+    const range = 'start=logs/b&end=users/2&delimiter=/&limit=1';
+    expect(await keys(range)).toEqual({ keys: [{ prefix: 'logs/' }], after: 'logs/' });
+    expect((await keys(`${range}&after=logs/`)).keys).toEqual([{ prefix: 'users/' }]);
+  });
+
   it('counts, lists a range, and everything', async () => {
     expect(await keys('prefix=logs/&count=true')).toEqual({ count: 4 });
     expect((await keys('start=logs/b&end=users/2')).keys.map(({ key }) => key)).toEqual([

@@ -56,6 +56,14 @@ describe('a queue', () => {
     expect(queue.claim()).toBe(job);
   });
 
+  it('does not report a new version for the release of a job that was overwritten while claimed', () => {
+    const queue = new Queue();
+    const job = queue.append();
+    queue.claim();
+    queue.put(job);
+    expect(queue.release(job).type).toBe('unchanged');
+  });
+
   it('frees large jobs in entries of a bounded size', () => {
     const queue = new Queue();
     const jobs = [queue.append('x'.repeat(700_000)), queue.append('x'.repeat(700_000))];
