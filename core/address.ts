@@ -1,6 +1,6 @@
-/** Host and port as one text. An IPv6 address has colons of its own, so it stands in brackets there. */
+/** Formats network addresses. IPv6 addresses are enclosed in brackets, because they contain colons. */
 
-/** `127.0.0.1:7401`, `[::1]:7401`, `kv.example:80` */
+/** Returns an address such as `127.0.0.1:7401`, `[::1]:7401` or `kv.example:80`. */
 export function hostAndPort(host: string, port: number): string {
   return `${host.includes(':') ? `[${host}]` : host}:${port}`;
 }

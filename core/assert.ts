@@ -1,10 +1,10 @@
 /**
- * Assertions that stay on in production. A failed one means that the program itself is wrong (never the
- * caller, never the world), so the process logs it, exits and is restarted; nothing that arrives unparsed may
- * ever reach one.
+ * Assertions that remain enabled in production. A failed assertion indicates a bug in Kvorum, never a bad
+ * request or an external failure, so the process logs it and exits to be restarted. Unvalidated input must
+ * never be able to trigger one.
  */
 
-/** A broken invariant. `details` are plain facts for the log, not for a user. */
+/** A violated invariant. `details` is diagnostic data for the process log and is not shown to users. */
 export class AssertionError extends Error {
   override readonly name = 'AssertionError';
   readonly details: Readonly<Record<string, unknown>>;
@@ -16,8 +16,8 @@ export class AssertionError extends Error {
 }
 
 /**
- * Throws {@link AssertionError} unless `condition` holds. On a hot path leave `details` out, or guard the
- * call: the object is built whether or not the condition holds.
+ * Throws an {@link AssertionError} unless `condition` is true. On a hot path, omit `details` or guard the
+ * call, because the object is built even if the assertion passes.
  */
 export function assert(
   condition: boolean,
@@ -27,7 +27,7 @@ export function assert(
   if (!condition) throw new AssertionError(message, details);
 }
 
-/** For the branch of a switch that no value can take; does not compile while a case is missing. */
+/** Exhaustiveness check for a `switch`. A call does not compile while a case is missing. */
 export function unreachable(value: never): never {
   throw new AssertionError('reached a case that cannot happen', { value });
 }

@@ -1,27 +1,29 @@
 /**
- * Counts of observed values in buckets, for a histogram that is read now and then and recorded into many
- * thousand times a second: one search and two additions, no allocation. It may lie in memory that threads
- * share; then one thread records and another reads.
+ * A histogram for hot paths. Recording a value takes one search and two additions, and allocates nothing. The
+ * histogram can use shared memory, so that one thread records while another reads.
  */
 
-/** From less than the fastest write that was measured to the deadline of a request; seconds. */
+/**
+ * Bucket bounds for request latencies, in seconds. They range from below the fastest measured write to beyond
+ * the request deadline.
+ */
 export const latencyBuckets: readonly number[] = [
   0.0002, 0.0005, 0.001, 0.0015, 0.002, 0.003, 0.005, 0.0075, 0.01, 0.015, 0.02, 0.03, 0.05, 0.1, 0.2, 0.5, 1,
   2, 5, 10,
 ];
-/** For what takes longer than a request: copies, failovers, repairs; seconds. */
+/** Bucket bounds for long operations such as snapshot transfers, failovers and repairs, in seconds. */
 export const durationBuckets: readonly number[] = [
   0.05, 0.1, 0.2, 0.5, 1, 1.5, 2, 2.5, 3, 4, 5, 7.5, 10, 20, 30, 60, 120, 300, 600,
 ];
-/** Things that were done together. */
+/** Bucket bounds for batch sizes. */
 export const batchBuckets: readonly number[] = [1, 2, 4, 8, 16, 32, 64, 128, 256, 512, 1_024, 2_048, 4_096];
 
 export class Distribution {
-  /** Of each bucket, then of what is above the last bound, then the sum of all values. */
+  /** One count per bucket, then the count above the last bound, then the sum of all values. */
   private readonly cells: Float64Array;
   private readonly above: number;
 
-  /** `memory`: what {@link Distribution.bytesFor} says, all 0 at first. */
+  /** @param memory - Zero-initialized storage with {@link Distribution.bytesFor} bytes at `offset`. */
   constructor(
     readonly bounds: readonly number[],
     memory: ArrayBufferLike = new ArrayBuffer(Distribution.bytesFor(bounds)),
@@ -35,7 +37,7 @@ export class Distribution {
     return (bounds.length + 2) * Float64Array.BYTES_PER_ELEMENT;
   }
 
-  /** `times` observations of the same value. */
+  /** Records `times` observations of `value`. */
   record(value: number, times = 1): void {
     const { bounds, cells, above } = this;
     let index = 0;
@@ -54,7 +56,7 @@ export class Distribution {
     return count;
   }
 
-  /** How many were at most each bound, and at last how many there were. */
+  /** Returns the number of observations at or below each bound, followed by the total count. */
   cumulative(): number[] {
     const counts: number[] = [];
     let count = 0;

@@ -1,22 +1,23 @@
 /**
- * Every error that a user can see: one class, and one table that says for each code whose fault it is, what
- * HTTP calls it, whether the same request may be sent again, and what was applied. Whoever answers a user
- * maps through this table, so that a code means the same on every path.
+ * User-visible errors. One table defines, for each error code, the party at fault, the HTTP status, whether
+ * the request can be retried, and whether it may have been applied. All error responses use this table, so a
+ * code has the same meaning on every path.
  */
 
+/** The properties of an error code. */
 export interface ErrorKind {
-  /** Short, the same for every occurrence (RFC 9457 section 3.1.3). */
+  /** A short summary that is the same for every occurrence (RFC 9457 section 3.1.3). */
   title: string;
-  /** HTTP status. */
+  /** HTTP status code. */
   status: number;
-  /** Who has to change something: the caller its request, or the world its state. */
+  /** The cause: an invalid request (`caller`), the state of the cluster (`world`), or a bug (`program`). */
   fault: 'caller' | 'world' | 'program';
   /**
-   * The same request may succeed later. After `unknown` it may be applied twice, unless it is conditional or
-   * has a key.
+   * True if the same request may succeed later. If `applied` is `unknown`, a retry may apply it twice, unless
+   * it is conditional or has an idempotency key.
    */
   retryable: boolean;
-  /** `unknown`: it may or may not have been applied. */
+  /** Whether the request took effect. `unknown` means that it may or may not have been applied. */
   applied: 'nothing' | 'unknown';
 }
 
@@ -101,7 +102,7 @@ export const errorKinds = {
 
 export type ErrorCode = keyof typeof errorKinds;
 
-/** An error for a user. `detail` is about this occurrence and safe to show; `cause` is for the log alone. */
+/** A user-visible error. `detail` describes this occurrence and is safe to show; `cause` is only logged. */
 export class KvorumError extends Error {
   override readonly name = 'KvorumError';
   readonly code: ErrorCode;
@@ -118,7 +119,10 @@ export class KvorumError extends Error {
   }
 }
 
-/** The stable identifier of a code, in the `type` member of a problem document (RFC 9457 section 3.1.1). */
+/**
+ * Returns the stable URN of an error code, for the `type` member of a problem document (RFC 9457 section
+ * 3.1.1).
+ */
 export function errorType(code: ErrorCode): string {
   return `urn:kvorum:error:${code}`;
 }

@@ -1,91 +1,104 @@
 /**
- * Every duration and bound that the protocol depends on, with its default, and the check that they fit
- * together. Programs build one `Limits` from their configuration at start and refuse to start on a problem.
+ * The timeouts and limits that the protocol depends on, with their defaults and a consistency check. Each
+ * process builds one `Limits` from its configuration and refuses to start if the check fails.
  */
 
+/** Protocol timeouts and limits. Fields that end in `Ms` are in milliseconds. */
 export interface Limits {
-  /** How long a backup's read lease lasts on its own clock. */
+  /** Duration of a read lease, measured on the clock of the follower that grants it. */
   leaseMs: number;
-  /** How often an idle primary renews its leases and tells its commit position. */
+  /**
+   * Interval at which a primary renews its read leases and sends its commit position in the absence of
+   * writes.
+   */
   leaseRenewalMs: number;
   /**
-   * A partition that nobody has read for this long needs no lease: its next read is confirmed by a round
-   * instead.
+   * Time without reads after which a partition lets its read lease lapse. Its next read is confirmed by a
+   * quorum round instead.
    */
   leaseIdleMs: number;
-  /** How often a primary speaks to its backups for a partition that is idle. */
+  /** Heartbeat interval between a primary and its followers for an idle partition. */
   idleRenewalMs: number;
-  /** Taken off a lease by its holder, for clocks that run at slightly different rates. */
+  /** Safety margin that the primary subtracts from each read lease, to allow for clock drift. */
   leaseMarginMs: number;
-  /** From a request's arrival to the answer that gives up. */
+  /** Time from the arrival of a request until it times out. */
   requestDeadlineMs: number;
-  /** How often a worker reports to the controller. */
+  /** Interval between a worker's heartbeats to the controller. */
   heartbeatMs: number;
-  /** Silence after which the controller suspects a worker and probes it. */
+  /** Time without heartbeats after which the controller suspects a worker and probes it. */
   suspicionMs: number;
-  /** How long one probe may take. */
+  /** Timeout of one probe. */
   probeMs: number;
-  /** Probes without an answer before a silent worker counts as dead. */
+  /** Number of unanswered probes after which an unresponsive worker is declared dead. */
   probesMax: number;
-  /** How long a voter may be away before it is replaced. */
+  /** How long a voter may be down before it is replaced. */
   replacementDelayMs: number;
-  /** Silence after which a peer stream is closed. */
+  /** Time without messages after which a peer connection is closed. */
   peerSilentMs: number;
   peerConnectMs: number;
-  /** How long the ring store may take for a compare-and-swap before its outcome counts as unknown. */
+  /** Timeout of a compare-and-swap on the ring store. After it, the outcome is unknown. */
   casMs: number;
   fenceMs: number;
-  /** A sync that makes no progress for this long is given up. */
+  /** Time without progress after which a sync is aborted. */
   syncProgressMs: number;
-  /** The partitions of a batch that are ready are committed after this, without the rest. */
+  /**
+   * Maximum wait for the slowest partitions of a reconfiguration batch. After it, the ready ones are
+   * committed without them.
+   */
   commitReadyMs: number;
-  /** How long a planned move may hold writes back. */
+  /** How long a primary handover may pause writes while the target catches up. */
   holdMs: number;
-  /** How often the machines are woken without a message. */
+  /** Interval between timer ticks of the state machines. */
   tickMs: number;
   logBytesPerPartitionMax: number;
-  /** Of one worker's log: kept for those who watch, as long as there is room. */
+  /** Amount of log history that one worker retains for watchers, disk space permitting. */
   historyBytes: number;
   peerQueueBytesMax: number;
-  /** Entries of one partition that a primary has handed out and that are not committed. */
+  /** Maximum number of uncommitted entries per partition. */
   uncommittedEntriesMax: number;
   uncommittedBytesMax: number;
-  /** How long what is committed may wait for more before it is applied to the table. */
+  /** Maximum time for which committed entries are batched before they are applied to the table. */
   applyDelayMs: number;
-  /** Committed entries of one worker that its table has not applied. */
+  /** Maximum number of committed but unapplied entries per worker. */
   applyLagEntriesMax: number;
-  /** Bytes of the entries of one worker that are in memory because its table has not applied them. */
+  /** Maximum total size of the unapplied entries that a worker holds in memory. */
   applyLagBytesMax: number;
-  /**
-   * Bytes of what the primaries of one worker know without asking its table: half for versions of keys, half
-   * for rows.
-   */
+  /** Size of a worker's row cache, in bytes. Half is used for key versions and half for rows. */
   knownRowsBytesMax: number;
-  /** Bytes of log sent in one go to bring a replica up to date; a larger gap is a full copy. */
+  /** Maximum amount of log sent in one sync, in bytes. A replica that lacks more receives a snapshot. */
   syncBytesMax: number;
-  /** How long an idempotency key is remembered, in log time. */
+  /** Retention of idempotency records, in log time. */
   idempotencyMs: number;
-  /** Of more than these the oldest are forgotten earlier, but none younger than `idempotencyLeastMs`. */
+  /**
+   * Number of idempotency records per partition beyond which the oldest are evicted early. Records younger
+   * than `idempotencyLeastMs` are never evicted.
+   */
   idempotencyKeysPerPartitionMax: number;
   idempotencyLeastMs: number;
-  /** For so long after an upgrade the data stays as the release before reads it, so that one can go back. */
+  /**
+   * Time after an upgrade during which data is still written in the previous release's format, so that a
+   * rollback is possible.
+   */
   rollbackWindowMs: number;
-  /** Full copies at once: of one controller's planning, and taken in by one worker. */
+  /** Maximum number of concurrent snapshot transfers that the controller plans, and that one worker sends. */
   copiesMax: number;
   copyBytesPerSecondMax: number;
-  /** New values are refused while the disk has less room than this, or than a twentieth of its size. */
+  /** Free disk space below which new values are rejected. It is capped at 5% of the disk size. */
   diskReserveBytes: number;
   keyBytesMax: number;
   valueBytesMax: number;
 }
 
-/** Values from this size on are large: they give way to replication and to small requests. */
+/**
+ * Size from which a value counts as large, in bytes. Large values have lower priority than replication and
+ * small requests.
+ */
 export const largeBytesMin = 16 * 1024;
 
-/** Of any key, whatever is set: longer ones may have been stored before a bound was lowered. */
+/** Upper bound of `keyBytesMax`. Stored keys can be this long regardless of the current setting. */
 export const keyBytesMost = 1_024;
 
-/** Upper bound of `valueBytesMax`. Stored values can be this large whatever the current setting is. */
+/** Upper bound of `valueBytesMax`. Stored values can be this large regardless of the current setting. */
 export const valueBytesMost = 16 * 1024 * 1024;
 
 export const defaultLimits: Limits = {
@@ -129,7 +142,7 @@ export const defaultLimits: Limits = {
   valueBytesMax: 1024 * 1024,
 };
 
-/** Sentences about limits that do not fit together; empty when all is well. */
+/** Validates a set of limits. Returns one message per problem, or an empty list if they are valid. */
 export function limitProblems(limits: Limits): string[] {
   const problems: string[] = [];
   const require = (fine: boolean, problem: string) => {
@@ -147,11 +160,11 @@ export function limitProblems(limits: Limits): string[] {
   require(limits.fenceMs >
     limits.leaseMs + limits.leaseMarginMs, 'fenceMs must be above leaseMs + leaseMarginMs');
   require(limits.requestDeadlineMs > limits.fenceMs, 'requestDeadlineMs must be above fenceMs');
-  // A worker repeats such a write itself for as long.
+  // A worker retries a write with an idempotency key internally until the request deadline.
   require(Math.min(limits.idempotencyMs, limits.idempotencyLeastMs) >=
     limits.requestDeadlineMs, 'idempotencyMs and idempotencyLeastMs must be at least requestDeadlineMs');
   require(limits.replacementDelayMs > limits.suspicionMs, 'replacementDelayMs must be above suspicionMs');
-  // What a message between workers can carry.
+  // Keys and values must fit in a peer message.
   require(limits.keyBytesMax <= keyBytesMost, 'keyBytesMax must be at most 1024');
   require(limits.valueBytesMax <= valueBytesMost, 'valueBytesMax must be at most 16 MiB');
   require(limits.uncommittedBytesMax > 2 * limits.valueBytesMax, 'uncommittedBytesMax must hold two values');

@@ -1,12 +1,13 @@
 /**
- * The safety rules of the replication protocol, by name.
+ * The named safety rules of the replication protocol.
  *
- * Shipping code asks `holds('rule')` where a rule is enforced; the answer is always true. The test build
- * breaks a rule in one such place at a time (`breakRule`, which only `test/` calls) and the simulation has to
- * find each of them: a rule that nothing can break, or whose breaking nothing notices, is not a rule yet.
- * docs/architecture.md says why each one is there.
+ * Production code calls `holds('rule')` wherever it enforces a rule, and the call always returns true.
+ * Mutation tests disable a rule at one call site at a time with `breakRule`, and the simulation must detect
+ * each mutation. A rule that cannot be disabled, or whose violation goes undetected, is not tested.
+ * `docs/architecture.md` gives the reason for each rule.
  */
 
+/** The description of each safety rule, by name. */
 export const ruleTexts = {
   'ack-after-durable': 'a position is acknowledged only after the transaction that holds it is on disk',
   'fence-before-choice': 'positions count for a choice only when a fence quorum has promised the new epoch',
@@ -158,20 +159,23 @@ export const ruleTexts = {
 
 export type RuleName = keyof typeof ruleTexts;
 
-/** By rule: whether the place that asks just now is one where it is broken. */
+/** The disabled rules. Each predicate returns whether its rule is disabled at the current call site. */
 const broken = new Map<RuleName, () => boolean>();
 
-/** True unless a test broke the rule on purpose. */
+/** Returns true unless a test has disabled the rule. */
 export function holds(rule: RuleName): boolean {
   return broken.size === 0 || broken.get(rule)?.() !== true;
 }
 
-/** For the test build alone: breaks a rule until `mendRules` is called, everywhere or in some places. */
+/**
+ * Disables a rule until `mendRules` is called, at all call sites or at those that `isHere` selects. For tests
+ * only.
+ */
 export function breakRule(rule: RuleName, isHere: () => boolean = () => true): void {
   broken.set(rule, isHere);
 }
 
-/** For the test build alone: all rules hold again. */
+/** Enables all rules again. For tests only. */
 export function mendRules(): void {
   broken.clear();
 }

@@ -21,7 +21,7 @@ export const defaultThresholds = Object.freeze({
   listingCostPerIteration: 1_500,
   /** Partitions from which a listing reads its first keys in one step. */
   listingPartitionsPerStep: 32,
-  /** Value bytes in one listing response between workers, which shares its stream with replication. */
+  /** Value bytes in one listing response between workers, which shares its connection with replication. */
   listingResponseBytes: 1024 * 1024,
   /** Concurrent writes of one batch, import or range delete. */
   batchWritesInFlight: 256,

@@ -1,25 +1,33 @@
 /**
- * What somebody may do. Rules only allow, and add up: for each verb they come to a sorted list of key ranges
- * that neither meet nor overlap, so that a range is allowed if one of them holds all of it.
+ * Permission checks. Access rules only allow, and they are additive. For each verb, they are merged into a
+ * sorted list of disjoint, non-adjacent key ranges, so a range is allowed exactly if one of them contains it.
  */
 import { placeAfter } from '../protocol/key-range.js';
 import type { KeyRange } from '../protocol/key-range.js';
 
 export const verbs = ['read', 'write', 'delete', 'view'] as const;
-/** `view`: how the store is, without a key. The others are of keys. */
+/**
+ * An action that a rule can allow. `view` covers cluster status and involves no key; the other verbs apply to
+ * keys.
+ */
 export type Verb = (typeof verbs)[number];
 
-/** What a call touches or reveals. `keys`: one key, or all of a range; null for a view. */
+/**
+ * A permission that a request requires. `keys` is the key or range that it changes or reveals, or null for
+ * `view`.
+ */
 export interface Need {
   verb: Verb;
   keys: Uint8Array | KeyRange | null;
 }
 
+/** An access rule, which allows `verbs` on `keys`. */
 export interface Rule {
   verbs: readonly Verb[];
   keys: readonly KeyRange[];
 }
 
+/** The combined permissions that a set of access rules grants. */
 export class Rights {
   private readonly allowed: ReadonlyMap<Verb, readonly KeyRange[]>;
   private readonly mayView: boolean;
@@ -30,7 +38,7 @@ export class Rights {
     this.mayView = of('view').length > 0;
   }
 
-  /** The first that is not allowed; null if all are. */
+  /** Returns the first required permission that is missing, or null if all are granted. */
   lacking(needs: readonly Need[]): Need | null {
     for (const need of needs) if (!this.allows(need)) return need;
     return null;
@@ -43,12 +51,12 @@ export class Rights {
     const range = this.lastFrom(this.allowed.get(verb) ?? [], start);
     if (range === undefined) return false;
     if (range.end === null) return true;
-    // Right behind a key there is no place for another.
+    // A single key is allowed if it is below the exclusive end of the range.
     if (isKey) return compareBytes(start, range.end) < 0;
     return keys.end !== null && compareBytes(keys.end, range.end) <= 0;
   }
 
-  /** The last range that begins at this place or before it. */
+  /** Returns the last range that starts at or before `place`, using binary search. */
   private lastFrom(ranges: readonly KeyRange[], place: Uint8Array): KeyRange | undefined {
     let low = 0;
     let high = ranges.length;
@@ -61,7 +69,7 @@ export class Rights {
   }
 }
 
-/** In order, those that meet or overlap as one. */
+/** Sorts ranges and merges those that are adjacent or overlap. */
 function joined(ranges: readonly KeyRange[]): KeyRange[] {
   const sorted = [...ranges].sort((a, b) => compareBytes(a.start, b.start));
   const found: KeyRange[] = [];
@@ -76,12 +84,12 @@ function joined(ranges: readonly KeyRange[]): KeyRange[] {
   return found;
 }
 
-/** One key, as a range. */
+/** Returns the range that contains exactly one key. */
 export function rangeOfKey(key: Uint8Array): KeyRange {
   return { start: key, end: placeAfter(key) };
 }
 
-/** By their bytes, as keys are ordered. */
+/** Compares byte arrays lexicographically, which is the order of keys. */
 export function compareBytes(a: Uint8Array, b: Uint8Array): number {
   const length = Math.min(a.length, b.length);
   for (let at = 0; at < length; at += 1) {

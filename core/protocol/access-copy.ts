@@ -1,12 +1,16 @@
 /**
- * Who may do what, as it travels between processes: one document for all workers of a cluster, made by the
- * operator. What stands in it is for the one who lets clients in.
+ * Wire format of the access policy. The operator builds one policy for all workers of a cluster. The body is
+ * opaque here and is parsed by the authorizer.
  */
 import { ascii, bytes, position, struct } from './wire.js';
 import type { Decoded } from './wire.js';
 
+/** Maximum size of a serialized access policy, in bytes. */
 export const accessBytesMax = 1024 * 1024;
 
-/** `hash`: SHA-256 of the body, in hexadecimal digits. Another body has a higher version. */
+/**
+ * Codec for a serialized access policy. `hash` is the hex-encoded SHA-256 of the body. The version increases
+ * whenever the body changes.
+ */
 export const accessCopy = struct({ version: position, hash: ascii(64), body: bytes(accessBytesMax) });
 export type AccessCopy = Decoded<typeof accessCopy>;

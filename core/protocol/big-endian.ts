@@ -1,11 +1,11 @@
 /**
- * Numbers in bytes, big-endian, for byte strings that are looked at once: a DataView for each costs more than
- * what is read through it. Whoever asks has checked the length; beyond it there are zeros.
+ * Reads and writes big-endian numbers in byte arrays without a `DataView`, which costs more to create than a
+ * few accesses do. Callers must check the length: bytes beyond the end are read as zero.
  */
 
 const float = new Float64Array(1);
 const floatBytes = new Uint8Array(float.buffer);
-/** Of the float's most significant byte, and the way to the next one. */
+/** Index of the float's most significant byte in host byte order, and the step to the next byte. */
 const [top, step] =
   new Uint8Array(Uint16Array.of(1).buffer)[0] === 1 ? ([7, -1] as const) : ([0, 1] as const);
 
@@ -35,15 +35,15 @@ export function getFloat64(bytes: Uint8Array, at: number): number {
   return float[0] ?? 0;
 }
 
-/** A whole number that is kept as a float. */
+/** Reads an integer that is stored as a 64-bit float. */
 export function getWhole(bytes: Uint8Array, at: number): number {
   return asWhole(getFloat64(bytes, at));
 }
 
 /**
- * The same number, held as V8 holds small whole ones: in the field itself. What comes out of an array of
- * floats is an object of its own, and so is what is reckoned from it; the first of them that is put into a
- * field makes all fields of that name places for such objects, and all code that knew them is compiled anew.
+ * Returns the same number in V8's small integer (Smi) representation, if it fits. Values read from a
+ * `Float64Array`, and results computed from them, are heap numbers. Storing one in a field changes that
+ * field's representation in all objects of the same shape, and deoptimizes the code that uses them.
  */
 export function asWhole(value: number): number {
   const whole = value | 0;

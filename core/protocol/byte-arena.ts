@@ -1,20 +1,22 @@
 /**
- * An arena for many small byte strings that live about equally long: an allocation of its own for each costs
- * more than filling it, and is one more thing for the garbage collector. Whoever keeps one such string keeps
- * the whole arena in memory, so this is for what is soon let go of: frames, entries on their way to the
- * table, bodies.
+ * Arena allocator for small byte arrays with similar lifetimes. A separate buffer costs more to allocate than
+ * to fill, and adds garbage collection work. Retaining one allocation retains its whole arena, so use this
+ * only for short-lived data: frames, entries waiting to be applied, and HTTP bodies.
  */
 
 const arenaBytes = 32 * 1024;
-/** What is larger gets memory of its own. */
+/** Larger allocations get their own buffer. */
 const allocationBytesMax = arenaBytes / 8;
-/** Allocations begin at a multiple of this. */
+/** Alignment of allocations, in bytes. */
 const alignment = 8;
 
 let arena = new Uint8Array(arenaBytes);
 let used = 0;
 
-/** `byteCount` bytes that nobody else uses, of any content: to be written in full by the caller. */
+/**
+ * Allocates `byteCount` bytes for exclusive use. Their content is unspecified, so the caller must write all
+ * of them.
+ */
 export function allocate(byteCount: number): Uint8Array {
   if (byteCount > allocationBytesMax) return new Uint8Array(byteCount);
   if (used + byteCount > arenaBytes) {
@@ -26,7 +28,7 @@ export function allocate(byteCount: number): Uint8Array {
   return allocated;
 }
 
-/** A copy whose memory nobody else writes to. */
+/** Returns a private copy of `bytes`, allocated from the arena. */
 export function allocateCopy(bytes: Uint8Array): Uint8Array {
   const copy = allocate(bytes.length);
   copy.set(bytes);

@@ -1,6 +1,6 @@
 /**
- * What the controller and a worker say to each other, over a stream that the controller opens to the worker's
- * peer port.
+ * Messages between the controller and a worker. They are sent over a connection that the controller opens to
+ * the worker's peer port.
  */
 import { logOrderCodec, logReportCodec } from '../backup/log-message.js';
 import { longHoldRequest, markReport, markRequest } from '../backup/mark-message.js';
@@ -28,10 +28,11 @@ import {
 import type { Decoded } from './wire.js';
 
 const partitionsMax = 65_536;
-/** Of the stores put aside on one disk, the oldest are told. */
+/** Maximum number of quarantined local stores that a worker reports. The oldest are reported. */
 export const putAsideMax = 64;
 const identity = struct({ id: identifier, storeId: identifier });
 
+/** Codec for the ring configuration. */
 export const ringRecordCodec = struct({
   formatVersion: u16,
   clusterId: identifier,
@@ -62,7 +63,10 @@ export const ringRecordCodec = struct({
   ),
 });
 
-/** Promise `epoch` for these partitions. Refused if this worker stores a ring newer than `ringVersion`. */
+/**
+ * Requests a promise of `epoch` for these partitions. Rejected if the worker stores a ring newer than
+ * `ringVersion`.
+ */
 const fence = struct({
   requestId: position,
   ringVersion: position,
@@ -71,9 +75,9 @@ const fence = struct({
 });
 
 /**
- * Lead these partitions in `epoch`: make the logs of a majority of `voters` equal to your own. Each names
- * what this replica was chosen for; one that differs refuses. Nothing is served before the ring record says
- * so.
+ * Commands the worker to lead these partitions in `epoch` and to sync a majority of `voters` with its log.
+ * Each item specifies the log state for which the replica was selected, and a replica in a different state
+ * rejects it. The leader serves nothing until the ring confirms it.
  */
 const lead = struct({
   requestId: position,
@@ -86,41 +90,43 @@ const lead = struct({
 });
 
 /**
- * Planned move: pause writes until `target`'s log is as long as yours, stop reading, release the leases.
+ * Starts a primary handover: pause writes, wait until `target` has the whole log, stop serving reads, and
+ * release the read leases.
  */
 const pauseWrites = struct({
   requestId: position,
   items: list(struct({ partition: u16, epoch: position, target: identity }), partitionsMax),
 });
-/** The planned move is given up: go on as before. */
+/** Aborts a primary handover and resumes writes. */
 const resumeWrites = struct({ items: list(struct({ partition: u16, epoch: position }), partitionsMax) });
 
 const ring = struct({ payload: bytes(messageBytesMax) });
 const probe = struct({ nonce: position });
-/** For a ring that was lost: send the newest ring that you hold. */
+/** Requests the worker's latest ring, for ring recovery. */
 const fetchRing = struct({ requestId: position });
-/** Send everything in the next heartbeat, not what changed alone. */
+/** Requests a full report in the next heartbeat. */
 const reportAll = struct({});
 
-/** This run of the store was compared with all that is known of the store. */
+/** The result of the controller's verification of this boot of the local store against its known history. */
 const compared = struct({
   storeId: identifier,
   runId: identifier,
-  /** Why it may not vote; '' if it may. */
+  /** Why the local store may not vote, or '' if it may. */
   doubt: ascii(256),
-  /** It never belonged to this cluster: what it holds may be nowhere else. */
+  /** True if the local store never belonged to this cluster. It may hold the only copy of its data. */
   isOfAnotherCluster: boolean,
-  /** Partitions that began anew after a loss was accepted, and the last epoch before. */
+  /** Partitions that were reset by an unsafe recovery, each with its last epoch before the reset. */
   losses: list(struct({ partition: u16, epoch: position }), lossesMax),
 });
 /**
- * Every partition has a quorum that is in sync without this store, which cannot be believed: put it aside and
- * begin a new one.
+ * Commands the worker to quarantine an untrusted local store and to create a new one. Sent only when every
+ * partition has an in-sync quorum without it.
  */
 const giveUp = struct({ storeId: identifier, runId: identifier, reason: ascii(256) });
 /**
- * Delete these replicas: the record of this epoch leaves them out, and a quorum of its voters is in sync. An
- * epoch that this worker has not heard of yet is no reason.
+ * Commands the worker to delete these replicas. Sent only when the configuration of `epoch` excludes the
+ * replica and a quorum of its voters is in sync. The worker does not act on an epoch that it has not seen
+ * yet.
  */
 const remove = struct({
   storeId: identifier,
@@ -129,14 +135,14 @@ const remove = struct({
 });
 
 /**
- * Delete the files that were put aside under this number: the disk lacks room, and a quorum of every
- * partition is in sync on other workers.
+ * Commands the worker to delete the quarantined files with this number. Sent only when the disk is low on
+ * space and every partition has an in-sync quorum on other workers.
  */
 const deletePutAside = struct({ storeId: identifier, runId: identifier, number: u32 });
 
 /**
- * A person accepted that newer states of these stores are lost: whatever was remembered of them, these runs
- * are the newest.
+ * Marks these boots as the latest state of their local stores, overriding any recorded history. Sent after an
+ * administrator has confirmed the loss of newer states.
  */
 const believe = struct({
   stores: list(
@@ -145,10 +151,10 @@ const believe = struct({
   ),
 });
 
-/** For another worker, which the controller cannot reach itself: an encoded request, passed on as it is. */
+/** An encoded request to forward unchanged to a worker that the controller cannot reach directly. */
 const relay = struct({ worker: identifier, payload: bytes(messageBytesMax) });
 
-/** Kinds are numbered by their order: new ones come last. */
+/** Codec for controller requests. Message kinds are numbered by position, so add new kinds at the end. */
 export const controlRequestCodec = tagged({
   fence,
   lead,
@@ -167,18 +173,18 @@ export const controlRequestCodec = tagged({
   mark: markRequest,
   restore: restoreRequest,
   backup: struct({ order: backupOrderCodec }),
-  /** Who may do what; only to workers that take it. */
+  /** The access policy. */
   access: accessCopy,
   log: struct({ order: logOrderCodec }),
   keyRestore: struct({ order: keyRestoreOrderCodec }),
   longHold: longHoldRequest,
 });
-/** A frame's content. */
+/** Codec for the payload of a frame from the controller. */
 export const controlRequestFrameCodec = list(controlRequestCodec, 65_536);
 export type ControlRequest = Decoded<typeof controlRequestCodec>;
 export type ControlRequestOf<T extends ControlRequest['type']> = Extract<ControlRequest, { type: T }>;
 
-/** One replica in a worker's heartbeat. */
+/** Codec for the status of one replica in a worker's heartbeat. */
 export const replicaReport = struct({
   partition: u16,
   promisedEpoch: position,
@@ -186,16 +192,16 @@ export const replicaReport = struct({
   lastSeq: position,
   commitSeq: position,
   appliedSeq: position,
-  /** Serves as primary in the epoch of the ring that it holds. */
+  /** True if the replica serves as primary in the epoch of the worker's ring. */
   serving: boolean,
   /**
-   * Serving: voters and learners, other than itself, that are in sync (synced in its epoch and no more than a
-   * little behind).
+   * On a leader, the other voters and learners. `caughtUp` means that the replica is synced in the leader's
+   * epoch and has only a small lag.
    */
   followers: list(struct({ id: identifier, storeId: identifier, caughtUp: boolean, lag: position }), 32),
-  /** A row of its table or an entry of its log is corrupt, and a copy has not replaced it yet. */
+  /** True if a table row or log entry is corrupt and the replica has not been rebuilt yet. */
   corrupt: boolean,
-  /** A full copy is under way into this replica. */
+  /** True while the replica is receiving a snapshot. */
   copying: boolean,
 });
 export type ReplicaReport = Decoded<typeof replicaReport>;
@@ -206,53 +212,53 @@ const heartbeat = struct({
   runId: identifier,
   ringVersion: position,
   /**
-   * Every replica this worker has if `full`; else those that changed since the heartbeat before on this
-   * stream.
+   * If true, `replicas` lists all replicas of the worker. Otherwise it lists those that changed since the
+   * previous heartbeat on this connection.
    */
   full: boolean,
   replicas: list(replicaReport, partitionsMax),
-  /** Deleted since the heartbeat before. */
+  /** Partitions whose replicas were deleted since the previous heartbeat. */
   deleted: list(u16, partitionsMax),
   peers: list(struct({ id: identifier, connected: boolean, silentMs: time }), 1_024),
-  /** The process was told to stop and asks for its primaries to be handed over. */
+  /** True if the worker is shutting down and requests a handover of its primaries. */
   leaving: boolean,
   diskFull: boolean,
 });
 
 /**
- * What the worker's store says of itself. Told at the beginning of a stream, and with a heartbeat when it has
- * changed; only to controllers that give orders.
+ * Reports the identity and state of the worker's local store. Sent at the start of a connection, and with a
+ * heartbeat when it has changed.
  */
 const store = struct({
   storeId: identifier,
   bootCount: position,
   runId: identifier,
-  /** Where its controller confirmed it last; '' if none ever did. */
+  /** The deployment ID under which a controller last confirmed the local store, or '' if none has. */
   home: identifier,
-  /** Of its log: an older image of the same store has a lower one. */
+  /** The position of the local store. After a disk rollback, it is lower than previously reported. */
   position,
-  /** The newest ones, this one last. */
+  /** The most recent boots, ending with the current one. */
   runs: storeRuns,
-  /** A controller has compared it. */
+  /** True if a controller has verified the local store. */
   votes: boolean,
-  /** Not '': why it has no vote and will not get one. */
+  /** Why the local store is distrusted or must be replaced, or '' if neither applies. */
   doubt: ascii(256),
-  /** Something could not be stored for want of room. */
+  /** True if data could not be stored for lack of disk space. */
   hasDiskPressure: boolean,
-  /** Stores that lie beside it, the oldest first. */
+  /** Quarantined local stores in the same data directory, oldest first. */
   putAside: list(struct({ number: u32, bytes: position, isKept: boolean }), putAsideMax),
 });
 
-/** A promise kept on behalf of a fence, with everything a choice needs. */
+/** The response to a fence: the promises made, and the log state needed for leader selection. */
 const fenced = struct({
   requestId: position,
   epoch: position,
   storeId: identifier,
   bootCount: position,
   runId: identifier,
-  /** Not '': the whole fence was refused. */
+  /** Why the whole fence was rejected, or '' if it was not. */
   refused: ascii(128),
-  /** The newest run of each store of each peer that this worker remembers. */
+  /** The latest boot that this worker has recorded for each local store of each peer. */
   peerRuns: list(
     struct({ id: identifier, storeId: identifier, bootCount: position, runId: identifier }),
     4_096,
@@ -260,19 +266,24 @@ const fenced = struct({
   items: list(
     struct({
       partition: u16,
-      /** Not `epoch` if a higher one was promised before: the fence failed for this partition. */
+      /**
+       * Differs from `epoch` if a higher epoch was already promised. The fence then failed for this
+       * partition.
+       */
       promisedEpoch: position,
       syncedEpoch: position,
       lastSeq: position,
       commitSeq: position,
-      /** What peers were seen to hold durably. */
+      /** The positions that peers have acknowledged as durable. */
       acks: list(struct({ id: identifier, storeId: identifier, epoch: position, seq: position }), 32),
     }),
     partitionsMax,
   ),
 });
 
-/** How far a lead has come. Sent whenever `synced` grows, and once a second while it is under way. */
+/**
+ * Reports the progress of a `lead` command. Sent whenever `synced` grows, and whenever the command is repeated.
+ */
 const leading = struct({
   requestId: position,
   epoch: position,
@@ -281,18 +292,27 @@ const leading = struct({
   items: list(
     struct({
       partition: u16,
-      /** Not '': this replica will not lead; choose anew. */
+      /**
+       * Why this replica cannot lead, or '' if it can. After a rejection, the controller must select a leader
+       * again.
+       */
       refused: ascii(128),
-      /** Voters whose logs are equal, this one included. */
+      /** The voters that are synced with the leader, including the leader itself. */
       synced: list(identity, 32),
-      /** Grows with each part sent or pulled: a sync that progresses is not fenced again. */
+      /**
+       * Increases with each log segment or snapshot chunk sent. The controller does not fence again while it
+       * increases.
+       */
       progress: position,
     }),
     partitionsMax,
   ),
 });
 
-/** The writes are paused, the target is in sync, the leases are released; or `refused` says why not. */
+/**
+ * Confirms that writes are paused, the target is in sync and the read leases are released. On failure,
+ * `refused` gives the reason.
+ */
 const writesPaused = struct({
   requestId: position,
   items: list(
@@ -309,7 +329,7 @@ const ringReply = struct({
   payload: optional(bytes(messageBytesMax)),
 });
 
-/** The document of who may do what that the worker holds; only to controllers that send it. */
+/** Reports the version of the worker's access policy. */
 const access = struct({ storeId: identifier, bootCount: position, version: position, hash: ascii(64) });
 
 /**
@@ -322,9 +342,10 @@ const configuration = struct({
   rejected: list(word(configurationKinds), configurationKinds.length),
 });
 
-/** An encoded report of another worker, passed on as it is. */
+/** An encoded report from another worker, forwarded unchanged. */
 const relayed = struct({ worker: identifier, payload: bytes(messageBytesMax) });
 
+/** Codec for worker reports. Message kinds are numbered by position, so add new kinds at the end. */
 export const workerReportCodec = tagged({
   heartbeat,
   fenced,
@@ -342,6 +363,7 @@ export const workerReportCodec = tagged({
   keyRestore: struct({ report: keyRestoreReport }),
   configuration,
 });
+/** Codec for the payload of a frame from a worker to the controller. */
 export const workerReportFrameCodec = list(workerReportCodec, 65_536);
 export type WorkerReport = Decoded<typeof workerReportCodec>;
 export type WorkerReportOf<T extends WorkerReport['type']> = Extract<WorkerReport, { type: T }>;

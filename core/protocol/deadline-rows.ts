@@ -1,11 +1,16 @@
 /**
- * Deadlines as other workers are told of them: as what is left. The clock of a partition's log means nothing
- * elsewhere.
+ * Converts expiry times to remaining TTLs before they are sent to other workers, because a partition's log
+ * time is meaningless outside the partition.
  */
 import { formatDeadline, parseDeadline } from './expiry.js';
 import type { RangeRow } from './range-read.js';
 
-/** `row`: a deadline as it is stored. `logTime`: null if this worker no longer leads the partition. */
+/**
+ * Returns an expiry record with its expiry time replaced by the remaining TTL, in milliseconds.
+ *
+ * @param row - The expiry record as stored.
+ * @param logTime - Null if this worker no longer leads the partition. The full TTL is then reported.
+ */
 export function withTimeLeft(row: RangeRow, logTime: number | null): RangeRow {
   const deadline = parseDeadline(row.value);
   const at = logTime === null ? deadline.ttlMs : Math.max(0, Math.floor(deadline.at - logTime));

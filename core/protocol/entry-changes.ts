@@ -1,6 +1,6 @@
 /**
- * What an entry changes: one key, or several that change together. Whoever looks at a key in the log asks
- * here, so that none of them overlooks a transaction.
+ * Accessors for the key changes in a log entry. An entry changes one key, or several keys atomically. Code
+ * that looks for a key in the log must use these accessors, so that it does not overlook transactions.
  */
 import { assert } from '../assert.js';
 import { entryContent, entryKey, hasSeveralChanges, keyText } from './entry.js';
@@ -10,20 +10,21 @@ import type { Version } from './operation.js';
 import { transactionItemsMax } from './transaction.js';
 import { boolean, bytes, decode, encode, list, struct } from './wire.js';
 
+/** A put or delete of one key. */
 export interface EntryChange {
   kind: 'put' | 'delete';
   version: Version;
-  /** The key was absent before. */
+  /** True if the key did not exist before. */
   created: boolean;
   key: Uint8Array;
   contentType: string;
   value: Uint8Array;
 }
 
-/** What repetitions of a request are told: no more than this is kept. */
+/** Maximum size of a transaction result that is stored for retries, in bytes. */
 export const resultBytesMax = 64 * 1024;
 
-/** An operation changes its key, and up to three hidden ones beside it. */
+/** An operation changes its key and up to three internal keys. */
 const changesMax = 4 * transactionItemsMax;
 
 const packed = struct({
@@ -34,7 +35,10 @@ const packed = struct({
   result: bytes(resultBytesMax),
 });
 
-/** The value of an entry with several changes, each key once. */
+/**
+ * Encodes the value of a multi-change entry. Each key may occur only once. A result larger than
+ * `resultBytesMax` is omitted.
+ */
 export function packChanges(
   changes: readonly Omit<EntryChange, 'version'>[],
   result: Uint8Array,
@@ -45,7 +49,7 @@ export function packChanges(
   });
 }
 
-/** In the order in which they were asked for; all have the entry's version. */
+/** Returns the changes of an entry in request order. All of them have the entry's version. */
 export function entryChanges(entry: Entry): EntryChange[] {
   const { kind, version, created, key, contentType, value } = entryContent(entry);
   if (kind !== 'changes') return [{ kind, version, created, key, contentType, value }];
@@ -56,18 +60,21 @@ export function entryChanges(entry: Entry): EntryChange[] {
   }));
 }
 
-/** Empty if there is none, or if it was too large to be kept. */
+/**
+ * Returns the transaction result stored in an entry. It is empty if there is none, or if it was too large to
+ * store.
+ */
 export function entryResult(entry: Entry): Uint8Array {
   return hasSeveralChanges(entry) ? decode(packed, entryContent(entry).value).result : new Uint8Array(0);
 }
 
-/** As texts. */
+/** Returns the keys that an entry changes, as `keyText` strings. */
 export function changedKeys(entry: Entry): string[] {
   if (!hasSeveralChanges(entry)) return [keyText(entryKey(entry))];
   return entryChanges(entry).map((change) => keyText(change.key));
 }
 
-/** By the texts of their keys: whoever looks for a thousand keys of an entry reads it once. */
+/** Cache of decoded changes by key, so that looking up many keys decodes an entry only once. */
 const changesByKey = new WeakMap<Entry, ReadonlyMap<string, EntryChange>>();
 
 function byKey(entry: Entry): ReadonlyMap<string, EntryChange> {
@@ -79,7 +86,7 @@ function byKey(entry: Entry): ReadonlyMap<string, EntryChange> {
   return changes;
 }
 
-/** What it does to one of the keys that it changes. */
+/** Returns an entry's change to `changedKey`. The entry must change that key. */
 export function changeOf(entry: Entry, changedKey: string): EntryChange {
   const found = hasSeveralChanges(entry) ? byKey(entry).get(changedKey) : entryChanges(entry)[0];
   assert(found !== undefined, 'the entry changes the key');

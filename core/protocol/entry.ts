@@ -1,14 +1,24 @@
 /**
- * One entry of a partition's log: the bytes on the wire are the bytes on the disk.
+ * Binary format of a replication log entry. The same bytes are sent over the network and stored on disk.
  *
- *   0 format version u8 (1, or 2 for several changes) | 1 kind u8 | 2 flags u8 | 3 idempotency key length u8
- *   | 4 epoch f64 | 12 seq f64
- *   | 20 log time f64 28 key length u16 | 30 content type length u8 | 31 reserved u8 | 32 value length u32 |
- *   36 request digest u32 40 key, content type, idempotency key, value | checksum u32 (CRC-32 of everything
- *   before it)
+ *   Offset  Type  Field
+ *    0      u8    format version (1, or 2 for a multi-change entry)
+ *    1      u8    kind
+ *    2      u8    flags
+ *    3      u8    idempotency key length
+ *    4      f64   epoch
+ *   12      f64   seq
+ *   20      f64   log time
+ *   28      u16   key length
+ *   30      u8    content type length
+ *   31      u8    reserved
+ *   32      u32   value length
+ *   36      u32   request digest
+ *   40            key, content type, idempotency key, value
+ *   last    u32   CRC-32 of all preceding bytes
  *
- * Numbers are big-endian. An entry carries its own answer (created or replaced), so that a repeated request
- * with the same idempotency key is answered from the log as from the table.
+ * Numbers are big-endian. An entry includes its own outcome (created or replaced), so a retry with the same
+ * idempotency key gets the same response from the log as from the table.
  */
 import { assert } from '../assert.js';
 import {
@@ -24,32 +34,37 @@ import { allocate } from './byte-arena.js';
 import { WireError } from './wire.js';
 import type { Version, WriteOperation } from './operation.js';
 
+/** Computes the CRC-32 of `bytes`. */
 export type Checksum = (bytes: Uint8Array) => number;
 
 export const entryKinds = { put: 1, delete: 2, changes: 3 } as const;
-/** `changes`: several at once, packed into its value (`entry-changes.ts`); its key is the first of theirs. */
+/**
+ * The kind of a log entry. A `changes` entry packs several changes into its value (see `entry-changes.ts`),
+ * and its key is that of the first change.
+ */
 export type EntryKind = keyof typeof entryKinds;
 
 export const entryHeaderBytes = 40;
-/** The data format of entries that every release reads; what can be written in it is. */
+/** Data format of single-key entries, which every release can read. It is used whenever an entry fits it. */
 export const plainEntryFormat = 1;
-/** Of entries with several changes. */
+/** Data format of multi-change entries. */
 export const changesFormat = 2;
 const flagCreated = 1;
 
-/** A log entry as the machines hold it; everything else is read from `bytes` when needed. */
+/** A log entry as the state machines hold it. Other fields are decoded from `bytes` on demand. */
 export interface Entry {
   epoch: number;
   seq: number;
   bytes: Uint8Array;
 }
 
+/** The decoded fields of a log entry. */
 export interface EntryContent {
   kind: EntryKind;
   version: Version;
-  /** Milliseconds by the clock of the log: never below the entry before it. See `state/log-time.ts`. */
+  /** Log time in milliseconds. It is never lower than that of the previous entry. See `state/log-time.ts`. */
   logTime: number;
-  /** The key was absent before this entry. */
+  /** True if the key did not exist before this entry. */
   created: boolean;
   key: Uint8Array;
   contentType: string;
@@ -79,6 +94,7 @@ function readAscii(source: Uint8Array, at: number, length: number): string {
   return text;
 }
 
+/** Encodes a log entry and appends its checksum. */
 export function encodeEntry(content: EntryContent, checksum: Checksum): Entry {
   const { key, contentType, idempotencyKey, value, version } = content;
   assert(key.length > 0 && key.length <= 0xffff, 'key length fits the entry');
@@ -107,8 +123,10 @@ export function encodeEntry(content: EntryContent, checksum: Checksum): Entry {
 }
 
 /**
- * Checks lengths, kind and checksum; throws `WireError`. Entries from a peer or a disk pass through here
- * once.
+ * Validates the format, lengths, kind and checksum of an entry. Every entry from a peer or from disk is
+ * validated once.
+ *
+ * @throws {@link WireError} if the entry is invalid.
  */
 export function parseEntry(bytes: Uint8Array, checksum: Checksum): Entry {
   if (bytes.length < entryHeaderBytes + 5) throw new WireError('entry too short');
@@ -131,7 +149,7 @@ export function parseEntry(bytes: Uint8Array, checksum: Checksum): Entry {
   return { epoch, seq, bytes };
 }
 
-/** The parts of an entry that was parsed before; byte fields share its memory. */
+/** Decodes the fields of a validated entry. Byte fields share memory with the entry. */
 export function entryContent(entry: Entry): EntryContent {
   const { bytes } = entry;
   const contentTypeAt = entryHeaderBytes + getUint16(bytes, 28);
@@ -154,7 +172,7 @@ export function entryKey({ bytes }: Entry): Uint8Array {
   return bytes.subarray(entryHeaderBytes, entryHeaderBytes + getUint16(bytes, 28));
 }
 
-/** The newest among them. */
+/** Returns the highest data format among `entries`. */
 export function entryFormatOf(entries: readonly Entry[]): number {
   let newest = plainEntryFormat;
   for (const { bytes } of entries) newest = Math.max(newest, bytes[0] ?? 0);
@@ -169,8 +187,8 @@ export function entryLogTime({ bytes }: Entry): number {
   return getFloat64(bytes, 20);
 }
 
-/** Text that stands for a key in maps: one character per byte. */
+/** Converts a key to a string with one character per byte, for use as a map key. */
 export function keyText(key: Uint8Array): string {
-  // A typed array is what `apply` takes, whatever its declaration says.
+  // `apply` accepts a typed array, although its type declaration does not.
   return String.fromCharCode.apply(null, key as unknown as number[]);
 }

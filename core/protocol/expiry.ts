@@ -1,37 +1,43 @@
 /**
- * Keys that end by themselves. Beside such a key lie two hidden ones, whose names begin with a zero byte, as
- * no other name does: when it ends, by the clock of the partition's log; and the same in an order in which
- * those that are due come first. Only an entry of the log ends a key, so no replica hides one by its own
- * clock.
+ * Storage layout of keys with a TTL. Each such key has two internal keys: an expiry record, which holds the
+ * expiry time in the partition's log time, and an entry in an index that is ordered by expiry time. Only
+ * internal keys start with a zero byte. A key expires only through a log entry, so no replica hides a key
+ * based on its own clock.
  *
- *   \0k KEY                       -> "DEADLINE TTL EPOCH-SEQ": of the value that ends; another one does not.
- *                                    Behind that its owner, if it ends with another key (`ties.ts`)
+ *   \0k KEY                       -> "DEADLINE TTL EPOCH-SEQ [OWNER]"
+ *                                    Applies only to that version of the key. OWNER is present for a
+ *                                    dependent key (see `ties.ts`).
  *   \0t DEADLINE (16 digits) KEY  -> empty
  */
 import { keyText } from './entry.js';
 import type { Version } from './operation.js';
 
-/** Hidden names are longer than the keys that they stand for. */
+/** Maximum length of a key with a TTL, in bytes. It leaves space for the prefixes of its internal keys. */
 export const expiringKeyBytesMax = 1_000;
 
 const digits = 16;
 const byKey = 0x6b;
 const byDeadline = 0x74;
 
+/** A decoded expiry record. It applies only to `version` of the key. */
 export interface Deadline {
-  /** Log time, in milliseconds. */
+  /** Expiry time in log time, in milliseconds. */
   at: number;
   ttlMs: number;
   version: Version;
-  /** The text of the key that it ends with: then it has no time of its own. */
+  /** For a dependent key, its owner as a `keyText` string. A dependent key has no expiry time of its own. */
   owner?: string;
 }
 
+/** Returns whether a key is internal. */
 export function isHidden(key: string): boolean {
   return key.charCodeAt(0) === 0;
 }
 
-/** The key that a name belongs to, and lies with: the name itself, unless it is hidden. */
+/**
+ * Returns the data key that an internal key belongs to and shares a partition with. A data key is returned
+ * unchanged.
+ */
 export function ownerOf(name: Uint8Array): Uint8Array {
   if (name[0] !== 0) return name;
   return ownerOf(name.subarray(name[1] === byDeadline ? 2 + digits : 2));
@@ -45,10 +51,12 @@ function named(kind: number, text: string, key: Uint8Array): Uint8Array {
   return name;
 }
 
+/** Returns the internal key of the expiry record of `key`. */
 export function deadlineKey(key: Uint8Array): Uint8Array {
   return named(byKey, '', key);
 }
 
+/** Returns the internal key of the expiry index entry for `key` at log time `at`. */
 export function dueKey(at: number, key: Uint8Array): Uint8Array {
   return named(byDeadline, String(at).padStart(digits, '0'), key);
 }
@@ -59,7 +67,7 @@ export function dueKey(at: number, key: Uint8Array): Uint8Array {
  */
 export const clockKey = dueKey(0, new Uint8Array(0));
 
-/** Of a `dueKey`: when it is due, and the key that it stands for. */
+/** Splits an expiry index key (see `dueKey`) into the expiry time and the key that expires. */
 export function parseDueKey(name: Uint8Array): { at: number; key: Uint8Array } {
   return { at: Number(keyText(name.subarray(2, 2 + digits))), key: name.slice(2 + digits) };
 }

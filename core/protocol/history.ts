@@ -1,6 +1,6 @@
 /**
- * What a key had before: its changes, as the log of its partition still has them. What is committed never
- * changes, so any replica may tell of it.
+ * Requests and responses for the version history of a key, which is read from the retained log of its
+ * partition. Any replica can respond, because committed entries never change.
  */
 import {
   detailText,
@@ -16,7 +16,7 @@ import type { NotApplied } from './operation.js';
 import { boolean, list, position, struct, u32, word } from './wire.js';
 import type { Decoded } from './wire.js';
 
-/** Entries of a log that are committed: from one place to another, or to the newest. */
+/** A request for the committed entries from `fromSeq` through `throughSeq`, or through the latest one. */
 export interface PastRead {
   fromSeq: number;
   throughSeq: number;
@@ -24,7 +24,10 @@ export interface PastRead {
 }
 
 export type PastOutcome =
-  /** The first of them that fit. The log on this replica begins behind `baseSeq`, and ends at `lastSeq`. */
+  /**
+   * The leading entries that fit in `bytesMax`. This replica can serve the entries after `baseSeq` through
+   * `lastSeq`.
+   */
   { type: 'found'; entries: readonly Entry[]; baseSeq: number; lastSeq: number } | NotApplied;
 
 const changesMax = 1_000;
@@ -32,22 +35,23 @@ const changesMax = 1_000;
 const change = struct({
   version,
   isDelete: boolean,
-  /** The key was absent before. */
+  /** True if the key did not exist before. */
   created: boolean,
   contentType: shortText,
   valueBytes: u32,
-  /** Empty unless values were asked for. */
+  /** Empty unless values were requested. */
   value: entryBytes,
 });
+/** One version of a key in its history. */
 export type PastChange = Decoded<typeof change>;
 
 export const historyQuestionCodec = struct({
   partition,
   epoch: position,
   key,
-  /** This one alone. */
+  /** If set, only this version is returned. */
   version: optionalVersion,
-  /** Without a version, the newest ones up to here; 0: all. */
+  /** Without `version`, the latest changes up to this position are returned. 0 means no upper bound. */
   throughSeq: position,
   limit: u32,
   hasValues: boolean,
@@ -55,17 +59,17 @@ export const historyQuestionCodec = struct({
 export type HistoryQuestion = Decoded<typeof historyQuestionCodec>;
 
 export const historyAnswerCodec = struct({
-  /** `gone`: this replica has forgotten that time. */
+  /** `gone` means that this replica has compacted the requested part of the log. */
   state: word(['found', 'gone', 'refused']),
-  /** The newest first. */
+  /** Latest first. */
   changes: list(change, changesMax),
-  /** Older ones may follow up to here; 0: this replica knows of none. */
+  /** The `throughSeq` for the next page of older changes, or 0 if this replica has none. */
   nextSeq: position,
   detail: detailText,
 });
 export type HistoryAnswer = Decoded<typeof historyAnswerCodec>;
 
-/** Of a client. */
+/** A history request from a client, before it is routed to a partition. */
 export type HistoryQuery = Omit<HistoryQuestion, 'partition' | 'epoch'>;
 
 export type HistoryResult =

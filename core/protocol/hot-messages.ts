@@ -1,7 +1,7 @@
 /**
- * The messages that every write and read sends, written out by hand: a codec that is put together from parts
- * builds its objects field by field, which costs several times as much. `peer-message.ts` describes their
- * format; a test holds these to it.
+ * Hand-written codecs for the messages on the path of every read and write. The generic codecs build objects
+ * field by field, which is several times slower. `peer-message.ts` defines the formats, and a test checks
+ * that these codecs match it.
  */
 import {
   consistency,
@@ -35,7 +35,7 @@ import {
 } from './wire.js';
 import type { Codec, Reader, Writer } from './wire.js';
 
-/** Of an append before its entries. */
+/** Size of the fixed fields that precede the entries of an `append`. */
 const appendHeadBytes = 2 + 5 * 8 + 8 + 1;
 
 export const append: Codec<PeerMessageOf<'append'>> = {
@@ -111,7 +111,7 @@ export const ack: Codec<PeerMessageOf<'ack'>> = {
   },
 };
 
-/** Number, partition and epoch, which forwards of both kinds begin with. */
+/** Size of the request ID, partition and epoch at the start of a forwarded read or write. */
 const forwardHeadBytes = 8 + 2 + 8;
 
 function writeForwardHead(
@@ -173,7 +173,7 @@ export const forwardRead: Codec<PeerMessageOf<'forwardRead'>> = {
   }),
 };
 
-/** Of a write's reply, between version and reason. */
+/** Size of the fixed fields between the version and the reason in a `writeReply`. */
 const writeFactsBytes = 1 + 1 + 2 + 8;
 
 export const writeReply: Codec<PeerMessageOf<'writeReply'>> = {
@@ -265,7 +265,7 @@ function readVersion(reader: Reader): OptionalVersion {
 
 type Precondition = PeerMessageOf<'forwardWrite'>['precondition'];
 
-/** What nearly every write has: no condition, and no list of versions. */
+/** Encoding of the common case: no precondition and no version list. */
 const noCondition = 0;
 const unconditional: Precondition = { type: 'none', versions: null };
 

@@ -1,37 +1,35 @@
 /**
- * What the replica machine asks of the log: the one writer executes commands in order, several in one
- * transaction, and checks promise, epoch and contiguity inside it. A result says that the command and all
- * before it are durable.
+ * Commands from the replica state machine to the log. A single writer executes them in order, several per
+ * transaction, and checks promise, epoch and contiguity inside the transaction. A successful result means
+ * that the command and all earlier ones are durable.
  */
 import type { StoreId, WorkerId } from '../ring/ring-record.js';
 import type { Entry } from './entry.js';
 
-/** First position written in an epoch. Ordered by epoch; the first seq never falls. */
+/** The first log position of an epoch. Lists are ordered by epoch, and `firstSeq` never decreases. */
 export interface EpochStart {
   epoch: number;
   firstSeq: number;
 }
 
-/** What a voter remembers of a store of a peer: its newest run seen. */
+/** The latest boot that this worker has seen for one local store of a peer. */
 export interface PeerRun {
   id: WorkerId;
   storeId: StoreId;
   bootCount: number;
-  /**
-   * Random for each run of the process: an older disk image comes back with a boot count seen, in another
-   * run.
-   */
+  /** Random ID of the boot. A stale disk shows up as a known boot count with a different ID. */
   runId: string;
 }
 
-/** One run of a worker on a store, as the store itself lists it. */
+/** One boot of a worker, as recorded in its local store. */
 export interface StoreRun {
   bootCount: number;
   runId: string;
-  /** Position of the store when the run began, see `Log.position`. */
+  /** Position of the local store at the start of the boot. See `Log.position`. */
   begunAt: number;
 }
 
+/** The log position that a peer's local store has acknowledged as durable. */
 export interface AckMemory {
   id: WorkerId;
   storeId: StoreId;
@@ -40,16 +38,18 @@ export interface AckMemory {
 }
 
 export type LogCommand =
-  /** Creates the replica if it is new. Refused below the promise held. */
+  /** Promises an epoch, and creates the replica if it does not exist. Rejected below the current promise. */
   | { type: 'promise'; partition: number; epoch: number }
   /**
-   * Refused unless `epoch` is the synced epoch, not below the promise, and the first entry follows the log.
+   * Appends entries. Rejected unless `epoch` is the synced epoch, is not below the promise, and the first
+   * entry directly follows the log.
    */
   | { type: 'append'; partition: number; epoch: number; entries: Entry[] }
   /**
-   * Makes the log equal to the leader's: cuts it after `cutTo`, adds `entries`, sets the synced epoch and
-   * `epochStarts`, all at once. With `copy`, the log is emptied first and begins after `copy.atSeq` (=
-   * `cutTo`). Refused below the promise, and unless `epoch` is above the synced epoch (no cut within it).
+   * Atomically makes the log match the leader's: truncates it after `cutTo`, appends `entries`, and sets the
+   * synced epoch and `epochStarts`. With `copy`, the log is emptied first and starts after `copy.atSeq`,
+   * which equals `cutTo`. Rejected below the promise. Without `copy`, `epoch` must be above the synced epoch,
+   * because a log is never truncated within its synced epoch.
    */
   | {
       type: 'sync';
@@ -60,67 +60,76 @@ export type LogCommand =
       entries: Entry[];
       copy: { number: number; atSeq: number } | null;
     }
-  /** Notes of no urgency: they ride with the next transaction. */
+  /**
+   * Records commit positions and peer acknowledgements. They are not urgent and are written with the next
+   * transaction.
+   */
   | { type: 'note'; commits: { partition: number; seq: number; acks: AckMemory[] }[] }
-  /** Entries up to here are no longer needed. */
+  /** Compacts the log up to and including `throughSeq`. */
   | { type: 'trim'; partition: number; throughSeq: number }
-  /** Deletes the replica; its promise stays. Refused if the promise is above `recordEpoch`. */
+  /** Deletes the replica but retains its promise. Rejected if the promise is above `recordEpoch`. */
   | { type: 'delete'; partition: number; recordEpoch: number }
   /**
-   * An entry is corrupt that may have been acknowledged: empties the log as `delete` does, whatever the
-   * record says. Until the next `sync` the replica counts as having lost what it had.
+   * Discards a log in which a possibly acknowledged entry is corrupt. Empties the log like `delete`,
+   * regardless of the ring. Until the next `sync`, the replica counts as having lost its data.
    */
   | { type: 'loseLog'; partition: number }
-  /** The newest ring seen, encoded. */
+  /** Stores the latest ring, encoded. */
   | { type: 'ring'; version: number; bytes: Uint8Array }
   | { type: 'peerRun'; run: PeerRun }
-  /** The largest lease ever used. */
+  /** Records the longest read lease duration ever used. */
   | { type: 'lease'; leaseMs: number }
-  /** The controller of this home has confirmed the store. */
+  /** Records that the controller of this deployment has confirmed the local store. */
   | { type: 'home'; home: string };
 
-/** `full`: no room on the disk, nothing of this transaction was done. `refused`: a check inside it failed. */
+/** The result of a log command. `refused` means that a check inside the transaction failed. */
 export type LogResult =
   | { status: 'done' }
   | { status: 'refused'; reason: string }
-  /** Nothing was done: no room on the disk, or another process has locked the file. */
+  /** Nothing was written, because the disk is full or another process has locked the file. */
   | { status: 'full' | 'locked' };
 
-/** One partition's replica as read from the disk at start, after both files were made durable. */
+/** The state of one replica as read from disk at startup, after the log and the table were made durable. */
 export interface RecoveredReplica {
   partition: number;
   promisedEpoch: number;
   syncedEpoch: number;
   epochStarts: EpochStart[];
-  /** The log on disk begins after this position. */
+  /** The log on disk starts after this position. */
   baseSeq: number;
   lastSeq: number;
   commitSeq: number;
-  /** What the table holds. */
+  /** Position of the last entry applied to the table. */
   appliedSeq: number;
-  /** Of the newest entry that the table holds; 0 if that is not known. */
+  /** Log time of the last entry applied to the table, or 0 if it is unknown. */
   appliedLogTime: number;
-  /** The log beyond `appliedSeq`. */
+  /** The entries after `appliedSeq`. */
   tail: Entry[];
-  /** Emptied because its log was corrupt: it answers no fence until a copy has filled it anew. */
+  /**
+   * True if the log was discarded because of corruption. The replica responds to no fence until it has been
+   * rebuilt.
+   */
   lostLog: boolean;
-  /** What its table has left then, all of it committed; else 0. */
+  /** If `lostLog` is set, the position that the table still holds, all of which is committed. Otherwise 0. */
   leftSeq: number;
-  /** Of the entries in the log on disk, when it was opened. */
+  /** Total size of the entries in the log on disk when it was opened. */
   logBytes: number;
   acks: AckMemory[];
 }
 
+/** The state of a local store as read from disk at startup. */
 export interface RecoveredStore {
   storeId: StoreId;
-  /** Of this run: already incremented, durably. */
+  /** Boot count of the current boot. It has already been durably incremented. */
   bootCount: number;
-  /** The largest lease that this store ever granted; 0 for a new one. */
+  /**
+   * The longest read lease that this local store has ever granted, in milliseconds. 0 for a new local store.
+   */
   leaseMs: number;
   ring: Uint8Array | null;
-  /** Where its controller confirmed it last; '' if none ever did. */
+  /** The deployment ID under which a controller last confirmed the local store, or '' if none has. */
   home: string;
-  /** The newest ones, this one last. */
+  /** The most recent boots, ending with the current one. */
   runs: StoreRun[];
   peerRuns: PeerRun[];
   replicas: RecoveredReplica[];

@@ -1,17 +1,21 @@
-/** Fields that messages have in common, and their bounds. */
+/** Field codecs and size limits that several messages share. */
 import { notAppliedReasons } from './operation.js';
 import { ascii, bytes, list, optional, position, struct, u16, word } from './wire.js';
 
-/** Entries, rows and whole messages: above the largest value plus its key and header. */
+/**
+ * Maximum size of an entry, a snapshot chunk or a whole message. It exceeds the largest value plus its key
+ * and header.
+ */
 export const messageBytesMax = 24 * 1024 * 1024;
+/** Maximum number of log entries in one message. */
 export const entriesMax = 65_536;
 export const identifier = ascii(128);
-/** The newest runs of a store, the present one last. */
+/** Codec for the most recent boots of a local store, ending with the current one. */
 export const storeRuns = list(struct({ bootCount: position, runId: identifier, begunAt: position }), 64);
 export const partition = u16;
 export const entryBytes = bytes(messageBytesMax);
 export const key = bytes(1_024);
-/** A content type or an idempotency key. */
+/** Codec for a content type or an idempotency key. */
 export const shortText = ascii(255);
 export const detailText = ascii(512);
 export const version = struct({ epoch: position, seq: position });

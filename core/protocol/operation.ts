@@ -1,42 +1,47 @@
-/** What a client can ask of one key, and every answer it can get. Transport-free: HTTP maps onto these. */
+/**
+ * Single-key operations and their outcomes. These types are independent of the transport; the HTTP API maps
+ * onto them.
+ */
 
 import type { Ability } from './run-id.js';
 import type { Transaction } from './transaction.js';
 
-/** The position of the entry that wrote a value; the ETag `"epoch-seq"`. */
+/** The version of a value: the log position of the entry that wrote it. Its ETag is `"epoch-seq"`. */
 export interface Version {
   epoch: number;
   seq: number;
 }
 
 /**
- * `ifMatch` holds if the key exists in one of these versions (in any, if null); `ifNoneMatch` if it is absent
- * or in none of them (absent, if null). `versions` is null for `none`.
+ * A write precondition. `ifMatch` is met if the key exists in one of `versions`, or in any version if
+ * `versions` is null. `ifNoneMatch` is met if the key does not exist or, unless `versions` is null, is in
+ * none of them. For `none`, `versions` is null.
  */
 export interface Precondition {
   type: 'none' | 'ifMatch' | 'ifNoneMatch';
   versions: Version[] | null;
 }
 
+/** A put, delete or transaction, as it is sent to the primary. */
 export interface WriteOperation {
-  /** `transaction`: what is asked for is packed into the value (`transaction.ts`). */
+  /** For `transaction`, the request is encoded in `value` (see `transaction.ts`). */
   type: 'put' | 'delete' | 'transaction';
   /** UTF-8, 1 to 1,024 bytes. */
   key: Uint8Array;
   /** Empty for a delete. */
   value: Uint8Array;
-  /** Printable ASCII, at most 255 characters; '' if the client named none. */
+  /** Printable ASCII, at most 255 characters; '' if the client specified none. */
   contentType: string;
   precondition: Precondition;
   /** Printable ASCII, at most 255 characters; '' if none. */
   idempotencyKey: string;
-  /** W3C traceparent of the span that caused it, if it has one; decides nothing. */
+  /** W3C `traceparent` of the calling span, if any. It does not affect the outcome. */
   trace?: string;
-  /** The key as the primary's maps name it, once one was asked. */
+  /** Cached `keyText` of the key, set on the first lookup. */
   keyText?: string;
-  /** What the value of a transaction says. */
+  /** The decoded `value` of a transaction. */
   transaction?: Transaction;
-  /** In its partition keys may be tied to others: asked where something ends. */
+  /** True if the partition may contain dependent keys. Checked when a key is deleted or expires. */
   mayHaveTies?: boolean;
   /**
    * Makes the reads of a transaction version-only: returned rows have no value or content type, so the log
@@ -48,7 +53,10 @@ export interface WriteOperation {
   capability?: Ability;
 }
 
-/** When a write passed its stations on the primary, in monotonic milliseconds there. */
+/**
+ * The times at which a write was accepted, sent to the replicas and committed, in milliseconds on the
+ * primary's monotonic clock.
+ */
 export interface WriteTimes {
   acceptedAt: number;
   handedOutAt: number;
@@ -57,8 +65,8 @@ export interface WriteTimes {
 
 export type WriteOutcome =
   /**
-   * Durable on a commit quorum. `created`: the key was absent before. `replayed`: answered from an
-   * idempotency key.
+   * The write is durable on a commit quorum. `created` means that the key did not exist before, and
+   * `replayed` that the outcome comes from an idempotency record.
    */
   | {
       type: 'applied';
@@ -66,22 +74,22 @@ export type WriteOutcome =
       partition: number;
       created: boolean;
       replayed: boolean;
-      /** Replicas known to hold the entry durably when the answer was given. */
+      /** Number of replicas known to have stored the entry durably at the time of the response. */
       acks: number;
-      /** On the primary itself, if times are kept. */
+      /** Set only on the primary, and only if timing is enabled. */
       times?: WriteTimes;
-      /** Of a transaction, packed; empty if it was too large to be kept for a repetition. */
+      /** The encoded result of a transaction. On a retry, it is empty if it was too large to store. */
       result?: Uint8Array;
     }
   | { type: 'preconditionFailed'; current: Version | null }
-  /** A DELETE that found nothing. */
+  /** A delete of a key that does not exist. */
   | { type: 'absent' }
-  /** A transaction that changed nothing: why, or what it read. */
+  /** A transaction that changed nothing. The result contains the reason or the rows that it read. */
   | { type: 'unchanged'; result: Uint8Array }
   | NotApplied
   | { type: 'unknown'; reason: string };
 
-/** Certainly not applied, now or later; safe to try again. */
+/** The request was definitely not applied and never will be. It is safe to retry. */
 export interface NotApplied {
   type: 'notApplied';
   reason: NotAppliedReason;
@@ -89,9 +97,15 @@ export interface NotApplied {
 }
 
 /**
- * `moved`: this worker is not (or no longer) the primary. `noQuorum`: too few voters answer. `moving`: held
- * back for a planned move. `overloaded`: a queue is full. `full`: the primary's disk is full.
- * `idempotencyConflict`: the key was used for a different request.
+ * Reasons why a request was not applied.
+ *
+ * - `moved`: this worker is not, or is no longer, the primary.
+ * - `noQuorum`: too few voters respond.
+ * - `moving`: writes are paused for a primary handover or a consistent cut.
+ * - `overloaded`: a queue is full.
+ * - `full`: there is not enough disk space.
+ * - `idempotencyConflict`: the idempotency key was used for a different request.
+ * - `unavailable`: the request cannot be served for another reason, given in `detail`.
  */
 export const notAppliedReasons = [
   'moved',
@@ -115,18 +129,18 @@ export type Consistency = 'linearizable' | 'eventual';
 export interface ReadOperation {
   key: Uint8Array;
   consistency: Consistency;
-  /** Any replica may answer that holds what was committed up to here. */
+  /** If set, any replica that has committed this version may serve the read. */
   atLeast: Version | null;
-  /** The value itself is not needed (HEAD). */
+  /** True if the value is not needed (HEAD). */
   headOnly: boolean;
-  /** The key as the primary's maps name it, once one was asked. */
+  /** Cached `keyText` of the key, set on the first lookup. */
   keyText?: string;
 }
 
 export type Operation = ReadOperation | WriteOperation;
 
 export type ReadOutcome =
-  /** `valueBytes`: of the value, which need not be in the row if only the head was asked for. */
+  /** `valueBytes` is the size of the value, which `row` may omit for a `headOnly` read. */
   | { type: 'found'; row: Row; valueBytes: number; partition: number; staleMs: number | null }
   | { type: 'missing'; partition: number; staleMs: number | null }
   | NotApplied;

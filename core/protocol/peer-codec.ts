@@ -1,4 +1,7 @@
-/** Messages between workers as bytes: the frequent kinds by codecs of their own, the others as described. */
+/**
+ * Binary encoding of peer messages. Frequent message kinds use hand-written codecs, and the rest use the
+ * generic ones.
+ */
 import * as hot from './hot-messages.js';
 import { described } from './peer-message.js';
 import type { PeerMessage } from './peer-message.js';
@@ -6,5 +9,5 @@ import { list, tagged } from './wire.js';
 import type { Codec } from './wire.js';
 
 export const peerMessageCodec: Codec<PeerMessage> = tagged({ ...described, ...hot });
-/** A frame's content. */
+/** Codec for the payload of a frame between workers. */
 export const peerFrameCodec: Codec<PeerMessage[]> = list(peerMessageCodec, 65_536);

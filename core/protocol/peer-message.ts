@@ -1,7 +1,6 @@
 /**
- * What workers say to each other. A frame is a list of these for one peer: everything that all partitions
- * have to say at that moment. Streams are ordered and lossless while they last; the machines count on
- * neither.
+ * Messages between workers. A frame batches the pending messages of all partitions for one peer. A connection
+ * is ordered and lossless while it lasts, but the state machines rely on neither property.
  */
 import { accessCopy } from './access-copy.js';
 import {
@@ -28,38 +27,48 @@ import type { Decoded } from './wire.js';
 export { messageBytesMax } from './message-fields.js';
 export const epochStarts = list(struct({ epoch: position, firstSeq: position }), 4_096);
 
-/** Leader to voter or learner: entries, or none: a lease request and the leader's commit position. */
+/**
+ * Leader to follower or learner: new entries, the commit position and a read lease request. It may contain no
+ * entries.
+ */
 const append = struct({
   partition,
   epoch: position,
-  /** The entries follow this position. */
+  /** The position that precedes the first entry. */
   previousSeq: position,
   commitSeq: position,
-  /** All voters and learners hold everything up to here: nobody will ask for it again. */
+  /** All voters and learners have the entries up to this position, so no replica will request them again. */
   allSeq: position,
-  /** Counts the requests of this leader for this partition; the answer echoes it with the time of sending. */
+  /**
+   * Request counter of this leader for this partition. The acknowledgement echoes it together with `sentAt`.
+   */
   round: position,
   sentAt: time,
-  /** False once the leader released its leases in this epoch: it would use none. */
+  /**
+   * True if the leader requests a read lease. Always false after it has released its leases in this epoch.
+   */
   wantsLease: boolean,
   entries: list(entryBytes, entriesMax),
 });
 
 /**
- * Everything up to `durableSeq` is durable here, and at the time of answering nothing above `epoch` was
- * promised.
+ * Acknowledges that all entries up to `durableSeq` are durable, and that the sender had promised no epoch
+ * above `epoch` when it responded.
  */
 const ack = struct({
   partition,
   epoch: position,
   round: position,
   sentAt: time,
-  /** Length of the lease granted, from the grantor's receipt of the request; 0 for none. */
+  /**
+   * Duration of the granted read lease in milliseconds, or 0 for none. The grantor starts counting no earlier
+   * than its receipt of the request.
+   */
   leaseMs: u32,
   durableSeq: position,
 });
 
-/** The append was not taken. `gap`: `lastSeq` tells where to go on. `busy`: try again later. */
+/** Rejects an `append`. For `gap`, the leader resumes after `lastSeq`. For `busy`, it retries later. */
 const refusal = struct({
   partition,
   epoch: position,
@@ -69,26 +78,29 @@ const refusal = struct({
   lastSeq: position,
 });
 
-/** Voter or learner to leader of `epoch`, which it has promised: my log, make it equal to yours. */
+/**
+ * Follower or learner to leader: describes the sender's log and requests a sync. The sender has promised
+ * `epoch`.
+ */
 const report = struct({
   partition,
   epoch: position,
   syncedEpoch: position,
   epochStarts,
-  /** The log begins after this; what is not above it is in the table. */
+  /** The log starts after this position. Earlier entries are in the table. */
   baseSeq: position,
   lastSeq: position,
   appliedSeq: position,
-  /** Synced in this very epoch, but its table is corrupt: asks for a full copy of it. */
+  /** True if the replica is synced in this epoch but needs a snapshot to replace its corrupt table. */
   wantsCopy: boolean,
-  /** A full copy that is staged durably and waits for the log that follows it. */
+  /** A snapshot that is durably staged and is waiting for the entries that follow it. */
   staged: optional(struct({ number: position, atSeq: position })),
 });
 
 /**
- * Leader to receiver: part of the log after `cutTo`. Parts are gathered; the last one carries `epochStarts`
- * and makes the receiver synced in `epoch`. `copyNumber` is not 0 if the log follows the staged copy of that
- * number.
+ * Leader to receiver: one segment of the log after `cutTo`. The receiver buffers the segments. The last one
+ * carries `epochStarts` and makes the receiver synced in `epoch`. `copyNumber` identifies the staged snapshot
+ * that the entries follow, or is 0 if there is none.
  */
 const sync = struct({
   partition,
@@ -102,12 +114,20 @@ const sync = struct({
 });
 
 const releaseLeases = struct({ partition, epoch: position });
-/** To the primary, of a replica that the record leaves out: is anything here that is not there? */
+/**
+ * From a replica that the ring excludes, to the primary: requests a check that the primary has all of its
+ * entries.
+ */
 const leftOut = struct({ partition, epoch: position, epochStarts, lastSeq: position });
-/** Leader to who has told of a log that ends at `lastSeq`: up to `throughSeq` both are the same. */
+/**
+ * The leader's response to a replica whose log ends at `lastSeq`: both logs are identical up to `throughSeq`.
+ */
 const shared = struct({ partition, epoch: position, lastSeq: position, throughSeq: position });
 
-/** Leader to receiver: the log does not reach back; a copy of the table at `atSeq` can be pulled. */
+/**
+ * Leader to receiver: offers a snapshot of the table at `atSeq`, when the log alone cannot bring the receiver
+ * in sync.
+ */
 const copyOffer = struct({ partition, epoch: position, number: position, atSeq: position });
 const copyPull = struct({ partition, epoch: position, number: position, chunk: u32 });
 const copyChunk = struct({
@@ -118,10 +138,13 @@ const copyChunk = struct({
   last: boolean,
   rows: bytes(messageBytesMax),
 });
-/** The copy cannot go on; ask anew. */
+/** Aborts a snapshot transfer. The receiver must request a new one. */
 const copyEnd = struct({ partition, epoch: position, number: position });
 
-/** A client's write, passed on to the primary. `epoch` is the configuration that the sender routed by. */
+/**
+ * A client write forwarded to the primary. `epoch` identifies the configuration that the sender used for
+ * routing.
+ */
 const forwardWrite = struct({
   id: position,
   partition,
@@ -153,11 +176,11 @@ const writeReply = struct({
   created: boolean,
   replayed: boolean,
   acks: u16,
-  /** Of the ring that the answer was given by: an asker with an older one waits for it. */
+  /** The responder's ring version. A requester with an older ring waits for this version. */
   ringVersion: position,
   ...notApplied,
 });
-/** Of a transaction: what it found and made comes with the reply. */
+/** The response to a forwarded transaction. `body` is its encoded result. */
 const transactionReply = struct({
   id: position,
   result: writeResult,
@@ -174,7 +197,7 @@ const readReply = struct({
   version: optionalVersion,
   contentType: shortText,
   value: entryBytes,
-  /** Of the value, which is left out if only the head was asked for. */
+  /** Size of the value, which is omitted for a `headOnly` read. */
   valueBytes: u32,
   staleMs: optional(time),
   ringVersion: position,
@@ -182,14 +205,14 @@ const readReply = struct({
 });
 
 /**
- * The newest run of the receiver's store that the sender remembers: a receiver that finds itself older is an
- * older image of its disk.
+ * The latest boot of the receiver's local store that the sender has recorded. If the receiver's own history
+ * is older, its disk is stale.
  */
 const remembered = struct({ storeId: identifier, bootCount: position, runId: identifier });
-/** The receiver acknowledged `seq` in `epoch` from the same store, and now holds less. */
+/** Notifies the receiver that its local store acknowledged `seq` in `epoch` but no longer has that entry. */
 const lostEntries = struct({ partition, epoch: position, seq: position });
 
-/** A controller's message for a worker that it cannot reach itself, and the way back. */
+/** A message relayed to or from a worker that the controller cannot reach directly. */
 const relay = struct({
   controller: identifier,
   towards: word(['worker', 'controller']),
@@ -197,27 +220,31 @@ const relay = struct({
 });
 
 /**
- * Has the sender no room for new values? Deletions it may still take. Said when that changes, and at the
- * beginning of a stream if so.
+ * Reports whether the sender's disk is too full for new values. It may still accept deletes. Sent on every
+ * change, and at the start of a connection if the disk is full.
  */
 const disk = struct({ full: boolean });
 
 /**
- * Of the `forwardWrite` with this id, which follows: its W3C traceparent. Only between workers that trace.
+ * The W3C `traceparent` of the subsequent `forwardWrite` with this ID. Sent only between workers that have
+ * tracing enabled.
  */
 const trace = struct({ id: position, traceparent: shortText });
 
 /**
- * What the sender's store says of itself: when a stream begins, and with a heartbeat when it has come
- * further. Only to workers that compare it with what they remember.
+ * Reports the boots and position of the sender's local store. Sent at the start of a connection, and with a
+ * heartbeat when the position has advanced. The receiver verifies it against its own records.
  */
 const ownStore = struct({ storeId: identifier, runId: identifier, position, runs: storeRuns });
-/** The receiver's store fits what the sender remembers of its last run; '' or why not. */
+/**
+ * The result of verifying the receiver's local store against the sender's records. `doubt` describes the
+ * mismatch, or is '' if there is none.
+ */
 const compared = struct({ storeId: identifier, runId: identifier, doubt: shortText });
 
 /**
- * Whatever is no plain read or write: a question of some kind, in bytes that whoever answers it understands.
- * Only to workers that say they take questions.
+ * A generic RPC for any request other than a single-key read or write. `kind` selects the handler, which
+ * decodes `body`.
  */
 const ask = struct({ id: position, kind: shortText, body: entryBytes, deadlineMs: u32 });
 const answer = struct({
@@ -227,17 +254,18 @@ const answer = struct({
 });
 
 /**
- * Version of the document of who may do what that the sender holds; 0 if it has none. Whoever has a newer one
- * sends it. Only to workers that take it.
+ * The version of the sender's access policy, or 0 if it has none. A receiver with a newer policy responds
+ * with it.
  */
 const accessVersion = struct({ version: position });
 
-/** Sent when there is nothing else to say, so that silence means something. */
+/** Keepalive. Sent on an idle connection, so that the absence of messages indicates a failure. */
 const alive = struct({});
-/** The ring version this worker holds; a peer with a newer one sends it. */
+/** The sender's ring version. A receiver with a newer ring responds with it. */
 const ringVersion = struct({ version: position });
 const ring = struct({ payload: entryBytes });
 
+/** The codec of each peer message kind. Kinds are numbered by position, so add new ones at the end. */
 export const described = {
   append,
   ack,
@@ -272,14 +300,14 @@ export const described = {
   access: accessCopy,
 };
 
-/** The format of every message: what the codecs written out by hand are held to. */
+/** The reference codec for all peer messages. The hand-written codecs are tested against it. */
 export const describedMessageCodec = tagged(described);
 export type PeerMessage = Decoded<typeof describedMessageCodec>;
 export type PeerMessageOf<T extends PeerMessage['type']> = Extract<PeerMessage, { type: T }>;
 
 /**
- * First frame in each direction of a stream; a stream whose two ends do not fit together is closed with a
- * reason.
+ * Codec for the handshake, the first frame in each direction of a connection. If the two sides are
+ * incompatible, the connection is closed with a reason.
  */
 export const helloCodec = struct({
   protocolVersion: u16,
@@ -289,9 +317,9 @@ export const helloCodec = struct({
   storeId: identifier,
   bootCount: position,
   runId: identifier,
-  /** Of the process, for people who look for it; 0 if that means nothing outside. */
+  /** Process ID, for diagnostics. 0 if it would be meaningless to other processes. */
   pid: u32,
-  /** The newest run of the other side's id that this side remembers, if any. */
+  /** The latest boot of the other side that the sender has recorded, if any. */
   seen: optional(struct({ storeId: identifier, bootCount: position, runId: identifier })),
 });
 export type Hello = Decoded<typeof helloCodec>;

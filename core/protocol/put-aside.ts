@@ -1,23 +1,27 @@
 /**
- * Stores that lie beside the one in use: put aside because they could not be believed. Most hold nothing that
- * the cluster does not hold elsewhere; some may be the only copy of something.
+ * Quarantined local stores: untrusted database files that remain in the data directory. Most contain only
+ * data that is replicated elsewhere, but some may hold the only copy of some data.
  */
 export interface PutAsideStore {
-  /** In the names of its files. The highest was put aside last. */
+  /** The number in its file names. The most recently quarantined local store has the highest number. */
   number: number;
   bytes: number;
-  /** It may hold what no other store has. The program never deletes it. */
+  /** True if it may hold the only copy of some data. Such a local store is never deleted automatically. */
   isKept: boolean;
 }
 
 export interface PutAsideTotals {
   stores: number;
   bytes: number;
-  /** Those among them that may hold what no other store has, and that only a person deletes. */
+  /**
+   * Number of local stores that are retained for manual review, because they may hold the only copy of some
+   * data.
+   */
   keptStores: number;
   keptBytes: number;
 }
 
+/** Returns the count and total size of quarantined local stores. */
 export function putAsideTotals(found: readonly PutAsideStore[]): PutAsideTotals {
   const kept = found.filter(({ isKept }) => isKept);
   const sum = (stores: readonly PutAsideStore[]) => stores.reduce((total, { bytes }) => total + bytes, 0);

@@ -15,9 +15,15 @@ import { hasTag } from '../ring/hash.js';
 const seqDigits = 16;
 /** The suffix is optional, because stored and exported queues can contain jobs without it. */
 const jobKeyEnd = /(0\d{15})(?:\.[\da-z-]{1,21})?$/;
-/** What a queue's name may have, so that those of its jobs can be held. */
+/**
+ * Maximum length of a queue name, in bytes. It leaves space for the job number and the prefixes of a claim
+ * record.
+ */
 export const queueBytesMax = expiringKeyBytesMax - 2 * (seqDigits + 1);
-/** A claim is short, or what is left of those that nobody needs any more would pile up. */
+/**
+ * Maximum duration of a job claim, in seconds. Obsolete claim records remain until they expire, so long
+ * claims would let them accumulate.
+ */
 export const claimSecondsMax = 86_400;
 /** The longest delay of a new job: 365 days. */
 export const delaySecondsMax = 365 * 86_400;
@@ -26,14 +32,15 @@ const deadLetterSegment = '~dead/';
 const deadLetterSuffix = /~[\da-z]+-[\da-z]+$/;
 const claimed = Uint8Array.of(0, 0x63);
 
-/** What the texts of all claims begin with; the job's follows. */
+/** The `keyText` prefix of all claim records. The job's key follows it. */
 export const claimMark = keyText(deadlineKey(claimed));
 
+/** Converts a `keyText` string back to bytes. */
 export function bytesOfKeyText(text: string): Uint8Array {
   return Uint8Array.from(text, (character) => character.charCodeAt(0));
 }
 
-/** The name that ends when the claim does. */
+/** Returns the name under which a job's claim expires. */
 export function claimName(job: Uint8Array): Uint8Array {
   const name = new Uint8Array(claimed.length + job.length);
   name.set(claimed);
@@ -41,12 +48,12 @@ export function claimName(job: Uint8Array): Uint8Array {
   return name;
 }
 
-/** Where it lies who holds a job, and until when. */
+/** Returns the internal key of a job's claim record. */
 export function claimKey(job: Uint8Array): Uint8Array {
   return deadlineKey(claimName(job));
 }
 
-/** Of a name that ends: the job whose claim it stands for; null if it is a key. */
+/** Returns the job that an expiring name refers to (see `claimName`), or null if the name is not a claim. */
 export function jobOfClaim(name: Uint8Array): Uint8Array | null {
   return name[0] === claimed[0] && name[1] === claimed[1] ? name.subarray(claimed.length) : null;
 }
@@ -86,9 +93,9 @@ export function parseJobKey(key: string): { queue: string; number: number } | nu
   return found === null ? null : { queue: key.slice(0, found.index), number: Number(found[1]) };
 }
 
-/** The claims of the jobs from one place to another. */
+/** Returns the key range of the claim records for the jobs from `start` to `end`. */
 export function claimsOf(start: Uint8Array, end: Uint8Array | null): { start: Uint8Array; end: Uint8Array } {
-  // Behind the last of them come the deadlines of keys.
+  // The expiry records of data keys follow the last claim record.
   return { start: claimKey(start), end: end === null ? deadlineKey(Uint8Array.of(1)) : claimKey(end) };
 }
 

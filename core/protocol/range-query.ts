@@ -1,13 +1,16 @@
-/** What a client asks of many keys, and every answer that it can get. */
+/** Range queries from clients and their results. */
 import type { KeyRange } from './key-range.js';
 import type { Consistency, NotApplied } from './operation.js';
 import type { RangePart, Wanted } from './range-read.js';
 
-/** Keys as a tree: what lies further down than one level is listed as one row. */
+/**
+ * Parameters of a hierarchical listing. Keys more than one level below the prefix are grouped into one row
+ * per common prefix.
+ */
 export interface Levels {
-  /** What all keys begin with. */
+  /** The prefix that all listed keys share. */
   prefix: Uint8Array;
-  /** Ends a level; empty: there are none. */
+  /** The separator between levels. Empty for a flat listing. */
   delimiter: Uint8Array;
 }
 
@@ -15,13 +18,13 @@ export interface RangeQuery extends Levels {
   range: KeyRange;
   wanted: Wanted;
   isReverse: boolean;
-  /** Rows. */
+  /** Maximum number of rows. */
   limit: number;
-  /** Of the values together; one row at least. */
+  /** Maximum total size of the values, in bytes. At least one row is returned regardless. */
   bytesMax: number;
   consistency: Consistency;
 }
 
 export type RangeResult =
-  /** `next` of a page that is full: what comes after it begins there. */
+  /** If the page is full, `next` is the position at which the next page starts. */
   ({ type: 'found' } & RangePart) | NotApplied;

@@ -1,6 +1,6 @@
 /**
- * Reads of many keys: of one partition a part at a time, which its replica answers at one moment; and of many
- * partitions, put together from such parts.
+ * Range reads. A partition is read in parts, each of which is a consistent read on one replica. A read across
+ * partitions merges such parts.
  */
 import {
   consistency,
@@ -17,35 +17,44 @@ import type { Consistency, NotApplied, Version } from './operation.js';
 import { boolean, bytes, list, optional, position, struct, u32, word } from './wire.js';
 import type { Decoded } from './wire.js';
 
-/** `keys`: with their versions; `values`: with these too; `count`: how many there are. */
+/**
+ * The content of a range read: keys and versions (`keys`), also the values (`values`), or only the number of
+ * keys (`count`).
+ */
 export type Wanted = 'keys' | 'values' | 'count';
 
-/** One partition is asked for this. */
+/** A range read on one partition. */
 export interface RangeRead {
   range: KeyRange;
   wanted: Wanted;
   isReverse: boolean;
-  /** Keys at most; of a count, about so many are looked at. */
+  /** Maximum number of keys. For a count, the approximate number of keys to scan. */
   limit: number;
-  /** Of the values, but one at least. */
+  /** Maximum total size of the values, in bytes. At least one row is returned regardless. */
   bytesMax: number;
   consistency: Consistency;
-  /** Partitions that are asked for the same in this very turn: the table reads the keys of all at once. */
+  /**
+   * The partitions that receive the same read in this event loop iteration. The table reads their keys in one
+   * query.
+   */
   together?: readonly number[];
 }
 
-/** One key, or, without a version, all keys that begin so: one of a level further down. */
+/**
+ * A row of a listing: a key or, if `version` is null, a common prefix that stands for the keys on lower
+ * levels.
+ */
 export interface RangeRow {
   key: Uint8Array;
   version: Version | null;
   contentType: string;
-  /** Empty unless values were asked for. */
+  /** Empty unless values were requested. */
   value: Uint8Array;
 }
 
 /**
- * Rows in order, with none left out up to the place `next`: where to go on, or null if nothing is left. Of a
- * reverse read, that is the end of what remains.
+ * The ordered rows of a range, complete up to `next`. `next` is the position at which to resume, or null if
+ * nothing remains. For a reverse read, it is the exclusive end of the remaining range.
  */
 export interface RangePart {
   rows: RangeRow[];
@@ -55,19 +64,22 @@ export interface RangePart {
 
 export type RangeOutcome = ({ type: 'found' } & RangePart) | NotApplied;
 
-/** What the table alone shows. */
+/** The result of a range read from the table only, without unapplied entries. */
 export interface TableRange extends RangePart {
-  /** It shows the entries up to here, and none after. */
+  /** The result reflects exactly the entries up to this position. */
   appliedSeq: number;
 }
 
-/** Where a read goes on whose last row was this; null if nothing can follow. */
+/** Returns the position at which a read resumes after this row, or null if no key can follow it. */
 export function placeBehind({ key, version }: RangeRow, isReverse: boolean): Uint8Array | null {
   if (isReverse) return key;
   return version === null ? endOfPrefix(key) : placeAfter(key);
 }
 
-/** No more rows than asked for, and no more bytes of values: but one row at least, however large it is. */
+/**
+ * Truncates a part to `limit` rows and `bytesMax` bytes of values. The first row is kept regardless of its
+ * size.
+ */
 export function cutPart(part: RangePart, limit: number, bytesMax: number, isReverse: boolean): RangePart {
   let bytes = 0;
   let length = 0;
@@ -81,25 +93,25 @@ export function cutPart(part: RangePart, limit: number, bytesMax: number, isReve
   return { ...part, rows: part.rows.slice(0, length), next: placeBehind(last, isReverse) };
 }
 
-/** A place in a range: a key may have a byte more behind it. */
+/** Maximum length of a range bound, in bytes: the longest key plus one byte (see `placeAfter`). */
 export const placeBytesMax = 1_025;
 export const delimiterBytesMax = 255;
 const place = bytes(placeBytesMax);
 const partitionsMax = 65_536;
 const rowsMax = 65_536;
 
-/** Of the workers that lead partitions, each is asked for its own. */
+/** Codec for a range request. Each worker is queried for the partitions that it leads. */
 export const rangeQuestionCodec = struct({
   partitions: list(struct({ partition, epoch: position }), partitionsMax),
   start: place,
   end: optional(place),
   wanted: word(['keys', 'values', 'count']),
   isReverse: boolean,
-  /** Of the rows together. */
+  /** `limit` and `bytesMax` apply to all partitions together. */
   limit: u32,
   bytesMax: u32,
   consistency,
-  /** What all keys begin with, and what ends a level after that; no levels if it is empty. */
+  /** The common prefix and the level separator. An empty delimiter requests a flat listing. */
   prefix: place,
   delimiter: bytes(delimiterBytesMax),
 });
@@ -112,9 +124,9 @@ export const rangeAnswerCodec = struct({
   ),
   count: position,
   next: optional(place),
-  /** These are missing in the rest. */
+  /** Partitions that could not be read and are missing from the result. */
   refused: list(struct({ partition, reason: notAppliedReason, detail: detailText }), partitionsMax),
-  /** Of the ring that the answer was given by. */
+  /** The responder's ring version. */
   ringVersion: position,
 });
 export type RangeAnswer = Decoded<typeof rangeAnswerCodec>;

@@ -1,6 +1,6 @@
 /**
- * The ring record as bytes: what controllers publish, workers store and pass on. Members stand in the order
- * of their ids, so that one record has one encoding.
+ * Binary encoding of the ring, which controllers publish and workers store and propagate. Members are sorted
+ * by ID, so that the encoding is canonical.
  */
 import { ringRecordCodec } from './control-message.js';
 import { getUint16 } from './big-endian.js';
@@ -17,7 +17,11 @@ export function encodeRing(record: RingRecord): Uint8Array {
   return encode(ringRecordCodec, { ...record, members });
 }
 
-/** Throws `WireError` on bytes that are no ring record of a known format. */
+/**
+ * Decodes a ring.
+ *
+ * @throws {@link WireError} if the payload is malformed or its format is not supported.
+ */
 export function decodeRing(payload: Uint8Array): RingRecord {
   const decoded = decode(ringRecordCodec, payload);
   const { formatVersion } = decoded;
@@ -30,7 +34,9 @@ export function decodeRing(payload: Uint8Array): RingRecord {
   return { ...decoded, members };
 }
 
-/** What the encoded ring allows to be written: its first field. */
+/**
+ * Returns the data format that an encoded ring allows workers to write. It is the first field of the payload.
+ */
 export function formatOfPayload(payload: Uint8Array): number {
   return payload.length < 2 ? oldestFormat : getUint16(payload, 0);
 }

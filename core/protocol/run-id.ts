@@ -1,12 +1,13 @@
 /**
- * The id of one run of a process, as it tells everyone: a random text, and behind it what others have to know
- * of the process before they listen to it. Programs that know nothing of this take the whole for any text.
+ * Run IDs. A run ID identifies one boot of a process. It consists of a random string followed by the
+ * deployment ID and the capabilities of the process. Code that does not need these parts treats it as an
+ * opaque string.
  *
- *   3f9c…e1.@home-of-the-ring-store.cfg.rpo
+ *   3f9c…e1.@deployment-id.cfg.rpo
  *
- * *Home* is the place of the ring store that the process belongs to. It is handed to a process by whoever
- * starts it, never read from a disk, so a copy of a cluster that is started elsewhere does not bring it
- * along. *Abilities* name kinds of messages that the process understands.
+ * The deployment ID (`home`) identifies the location of the ring store. It is passed to the process at
+ * startup and never read from disk, so a clone of a cluster that is started elsewhere does not inherit it.
+ * Capabilities (`Ability`) list the kinds of messages that the process supports.
  */
 import { assert } from '../assert.js';
 import { holds } from '../rules.js';
@@ -35,10 +36,11 @@ export const ownAbilities: readonly Ability[] = ['cfg', 'rpo', 'idem', 'tx'];
 const separator = '.';
 const homeMark = '@';
 const runIdLengthMax = 128;
-/** 64 bits, as hexadecimal digits. */
+/** Minimum length of the random part: 64 bits in hexadecimal. */
 const randomLengthMin = 16;
 const homePattern = /^[\w-]{0,64}$/;
 
+/** Returns whether `text` is a valid deployment ID. */
 export function isHome(text: string): boolean {
   return homePattern.test(text);
 }
@@ -57,19 +59,20 @@ export function formatRunId(random: string, home: string, abilities: readonly Ab
   return runId;
 }
 
-/** '' if it has none. */
+/** Returns the deployment ID in a run ID, or '' if it has none. */
 export function homeOfRun(runId: string): string {
   const home = runId.split(separator).find((part, at) => at > 0 && part.startsWith(homeMark));
   return home?.slice(homeMark.length) ?? '';
 }
 
+/** Returns whether a run ID advertises a capability. */
 export function isAble(runId: string, ability: Ability): boolean {
   return runId.split(separator).indexOf(ability) > 0;
 }
 
 /**
- * Whether two processes belong to one ring store, as far as they tell: one that names no home was started by
- * hand.
+ * Returns whether two deployment IDs are compatible. An empty ID, as used by a manually started process,
+ * matches any other.
  */
 export function isSameHome(own: string, other: string): boolean {
   if (!holds('home-on-every-stream')) return true;

@@ -1,4 +1,4 @@
-/** The list of its runs that a store keeps, by which it is told from an older image of itself. */
+/** Detects a stale disk by comparing the boot history of a local store with its last known state. */
 import type { PeerRun, StoreRun } from './log-command.js';
 import { holds } from '../rules.js';
 
@@ -9,7 +9,7 @@ import { holds } from '../rules.js';
  */
 export const retiringPrefix = 'retiring: ';
 
-/** What was heard of a store: its newest run, and the durable position of its log. */
+/** The last known state of a local store: its latest boot and its durable position. */
 export interface HeardRun {
   bootCount: number;
   runId: string;
@@ -17,8 +17,9 @@ export interface HeardRun {
 }
 
 /**
- * Why a store with these runs is an older image of the one that was heard of; '' if it may be the same.
- * Within a run a position only grows, and the next run begins with what was reached.
+ * Returns why a local store with the boot history `runs` is a stale version of the one that reported `heard`,
+ * or '' if it may be current. The position never decreases within a boot, and each boot starts at the
+ * position that the previous one reached.
  */
 export function doubtByRuns(heard: HeardRun, runs: readonly StoreRun[]): string {
   if (!holds('older-image-by-runs')) return '';
@@ -29,7 +30,9 @@ export function doubtByRuns(heard: HeardRun, runs: readonly StoreRun[]): string 
   return isShort ? 'it is an older image: it lacks what it had written' : '';
 }
 
-/** Returns whether a store may have had a run: it is listed, or older than the oldest listed run. */
+/**
+ * Returns whether a boot is consistent with a boot history: it is listed, or predates the oldest listed boot.
+ */
 export function isRunOf(run: Pick<PeerRun, 'bootCount' | 'runId'>, runs: readonly StoreRun[]): boolean {
   const { bootCount, runId } = run;
   if (runs.some((listed) => listed.runId === runId)) return true;

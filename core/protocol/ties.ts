@@ -1,9 +1,10 @@
 /**
- * Keys that end with another one, their owner. Both have one `{tag}`, so they lie in one partition. The
- * deadline of such a key names the owner (`expiry.ts`), and beside the owner lie, hidden:
+ * Storage layout of dependent keys, which are deleted together with their owner key. Both keys have the same
+ * hash tag, so they are in the same partition. The expiry record of a dependent key references its owner (see
+ * `expiry.ts`), and the owner has these internal keys:
  *
- *   \0w OWNER \0      -> empty: its mark, written anew with every key that is tied to it
- *   \0w OWNER \0 KEY  -> empty
+ *   \0w OWNER \0      -> empty: the dependents marker, rewritten whenever a dependent is added
+ *   \0w OWNER \0 KEY  -> empty: one per dependent key
  */
 import { deadlineKey } from './expiry.js';
 import type { KeyRange } from './key-range.js';
@@ -11,6 +12,7 @@ import type { KeyRange } from './key-range.js';
 const byOwner = 0x77;
 const noKey = new Uint8Array(0);
 
+/** Returns the internal key that records `key` as a dependent of `owner`. */
 export function tieKey(owner: Uint8Array, key: Uint8Array): Uint8Array {
   const name = new Uint8Array(3 + owner.length + key.length);
   name[1] = byOwner;
@@ -19,27 +21,29 @@ export function tieKey(owner: Uint8Array, key: Uint8Array): Uint8Array {
   return name;
 }
 
-/** It is there as long as anything is tied to the owner. */
+/** Returns the internal key of an owner's dependents marker, which exists as long as it has dependents. */
 export function markKey(owner: Uint8Array): Uint8Array {
   return tieKey(owner, noKey);
 }
 
-/** The mark of an owner, and behind it all ties. */
+/** Returns the key range that contains an owner's marker, followed by the records of all its dependents. */
 export function tiesOf(owner: Uint8Array): { start: Uint8Array; end: Uint8Array } {
   const end = markKey(owner);
   end[end.length - 1] = 1;
   return { start: markKey(owner), end };
 }
 
-/** The key that a `tieKey` of this owner stands for. */
+/** Extracts the dependent key from a `tieKey` of `owner`. */
 export function tiedKey(name: Uint8Array, owner: Uint8Array): Uint8Array {
   return name.slice(3 + owner.length);
 }
 
-/** All that are hidden beside any owner. */
+/** The key range of the markers and dependent records of all owners. */
 export const allTies: KeyRange = { start: Uint8Array.of(0, byOwner), end: Uint8Array.of(0, byOwner + 1) };
 
-/** What has to be known to tie a key to its owner, beside the key and its deadline. */
+/**
+ * Returns the keys that must be read to attach `key` to `owner`, other than the key and its expiry record.
+ */
 export function keysOfTie(key: Uint8Array, owner: Uint8Array): Uint8Array[] {
   return [owner, deadlineKey(owner), markKey(owner), markKey(key)];
 }

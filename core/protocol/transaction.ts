@@ -1,7 +1,7 @@
 /**
- * Several operations that happen together or not at all, on keys of one partition. The request travels as the
- * value of a write and becomes one entry of the log. What it found, and the numbers that it made, are its
- * result.
+ * Wire format of transactions: atomic groups of operations on the keys of one partition. The request is sent
+ * as the value of a write and becomes one log entry. Its result contains the rows that it read and the
+ * numbers that it computed.
  */
 import { keyText } from './entry.js';
 import { deadlineKey } from './expiry.js';
@@ -14,20 +14,30 @@ import type { Decoded } from './wire.js';
 
 /** The data format that transactions require. */
 export const transactionFormat = 2;
-/** Of each kind: a request of a thousand operations is a large one. */
+/** Maximum number of conditions, of operations and of reads in one transaction. */
 export const transactionItemsMax = 1_000;
-/** What a request may have beside one value of the largest size: who ends or appends that, names its key. */
+/**
+ * Allowance in a request beyond one value of the maximum size, for the key and for operations such as setting
+ * a TTL.
+ */
 export const besideValueBytesMax = 8 * 1024;
-/** Of the values that one gives back: they travel in one message. */
+/** Maximum total size of the values in a result, which must fit in one message. */
 export const resultValuesMax = 8 * 1024 * 1024;
 
 const operation = struct({
   /**
-   * `expire`: the key ends after `by` milliseconds. `end`: it ends, if it was due at `by` and still is.
-   * `close`: if it is due, it takes no more time. `keep`: what was written before this ends when the key
-   * would have. `left`: only tells how long it has. `tie`: what was written before this ends with the key
-   * that the value names. `endTied`: it does. `limit`: if what was written before this made the key, it ends
-   * after `by` milliseconds.
+   * The operation to perform. TTL and dependent key operations:
+   *
+   * - `expire` makes the key expire after `by` milliseconds. On a key that the transaction has not written,
+   *   it is a renewal, which fails unless the key has a TTL or a claim.
+   * - `end` deletes the key if its expiry time is still `by` and has passed.
+   * - `close` makes an expired key non-renewable.
+   * - `keep` preserves the expiry time of a key that an earlier operation wrote. It fails if the key was
+   *   absent.
+   * - `left` only returns the remaining TTL.
+   * - `tie` makes a key that an earlier operation wrote a dependent of the owner key in the value.
+   * - `endTied` deletes a dependent key of the owner in the value.
+   * - `limit` sets a TTL of `by` milliseconds if an earlier operation created the key.
    *
    * Queue operations (see `replication/primary/jobs.ts`). The key of the first two is the queue's name:
    *
@@ -35,14 +45,12 @@ const operation = struct({
    * - `claim` delivers a job for `by` milliseconds. The value is the retry policy.
    * - `release` ends a claim that expired at `by`, or any claim if `by` is 0. With a non-empty value, the
    *   delivery does not count as an attempt.
-   * - `defer` ends a claim and delays the job by `by` milliseconds, or by its backoff if the value is not empty.
+   * - `defer` ends a claim and delays the job by `by` milliseconds, or by its backoff if the value is not
+   *   empty.
    * - `redrive` moves a dead-lettered job back to its queue.
    *
-   * Release 0.2.0 ignores these values. Delayed appends, several appends to one queue and `redrive` require
-   * the `tx` capability.
-   *
-   * `expire` on a key that the transaction has not written is a renewal. It fails unless the key has a TTL or
-   * a claim. `keep` fails if the key was absent.
+   * Release 0.2.0 ignores the values of queue operations. Delayed appends, several appends to one queue and
+   * `redrive` require the `tx` capability.
    *
    * `checkpointClock` ignores its key and changes no data. It adds a log entry, which records the log time.
    */
@@ -55,7 +63,7 @@ const operation = struct({
   key,
   contentType: shortText,
   value: entryBytes,
-  /** What an increment adds, and the bounds that its outcome has to keep. */
+  /** For an increment, the amount to add. `min` and `max` are inclusive bounds on the result. */
   by: time,
   min: optional(time),
   max: optional(time),
@@ -85,22 +93,28 @@ const resultCodec = struct({
    * `headOnly`, it adds -1 followed by the remaining milliseconds.
    */
   numbers: list(time, transactionItemsMax),
-  /** Those that were read; where a condition did not hold, those that it names. Without a version: absent. */
+  /**
+   * The rows that were read or, if a condition failed, the rows of the conditions. A null version means that
+   * the key does not exist.
+   */
   rows: list(row, transactionItemsMax),
 });
 export type TransactionResult = Decoded<typeof resultCodec>;
 
 export const encodeTransaction = (request: Transaction): Uint8Array => encode(requestCodec, request);
 export const encodeResult = (result: TransactionResult): Uint8Array => encode(resultCodec, result);
-/** Throws `WireError`. */
+/** Decodes a transaction request. Throws a `WireError` if it is malformed. */
 export const decodeTransaction = (bytes: Uint8Array): Transaction => decode(requestCodec, bytes);
-/** Read once for each operation; null if it cannot be read. */
+/**
+ * Returns the transaction in a write's value, or null if it is malformed. The result is cached on the
+ * operation.
+ */
 export function transactionOf(operation: {
   value: Uint8Array;
   transaction?: Transaction;
 }): Transaction | null {
   try {
-    // Its memory may be that of a frame.
+    // Copy the value, which may share memory with a frame.
     operation.transaction ??= decodeTransaction(operation.value.slice());
     return operation.transaction;
   } catch (error) {
@@ -109,10 +123,13 @@ export function transactionOf(operation: {
   }
 }
 
-/** Throws `WireError`. */
+/** Decodes a transaction result. Throws a `WireError` if it is malformed. */
 export const decodeResult = (bytes: Uint8Array): TransactionResult => decode(resultCodec, bytes);
 
-/** All keys that it looks at or changes, each once, and what is hidden beside those that may end. */
+/**
+ * Returns the distinct keys that a transaction reads or changes, including the internal keys of TTLs, claims
+ * and dependents.
+ */
 export function keysOf({ conditions, operations, reads }: Transaction): Uint8Array[] {
   const keys = new Map<string, Uint8Array>();
   const add = (each: Uint8Array) => keys.set(keyText(each), each);
@@ -148,7 +165,10 @@ export function keysOfJobOperation({ type, key }: TransactionOperation): Uint8Ar
   return original === null ? [] : [original, deadlineKey(original)];
 }
 
-/** Of a key that is written as well, nobody holds the new version yet. */
+/**
+ * Returns whether an operation needs the claim record. A key that the transaction also writes gets a new,
+ * unclaimed version.
+ */
 function mayBeClaimed({ type }: TransactionOperation, operations: readonly TransactionOperation[]): boolean {
   return type === 'release' || type === 'defer' || (type === 'expire' && operations.length === 1);
 }

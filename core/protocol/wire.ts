@@ -1,9 +1,10 @@
 /**
- * Binary encoding from small codecs: each knows how to write a value and how to read one back with every
- * bound checked. All messages are described with these, so a frame either parses into the declared type or
- * throws `WireError`; nothing that arrives from outside can reach an assert.
+ * Composable binary codecs. Each codec writes a value, and reads it back with all bounds checked. All
+ * messages are defined with them, so a frame either parses into its declared type or throws a `WireError`.
+ * Malformed input can never trigger an assertion.
  */
 
+/** Thrown when bytes are malformed or a value cannot be encoded. */
 export class WireError extends Error {
   override readonly name = 'WireError';
 }
@@ -13,9 +14,10 @@ export interface Codec<T> {
   read(reader: Reader): T;
 }
 
+/** The value type of a codec. */
 export type Decoded<C> = C extends Codec<infer T> ? T : never;
 
-/** A growing buffer. `take` hands out what was written and starts anew. */
+/** A growable output buffer. */
 export class Writer {
   private bytes: Uint8Array;
   private view: DataView;
@@ -26,7 +28,9 @@ export class Writer {
     this.view = new DataView(this.bytes.buffer);
   }
 
-  /** Reserves so many bytes and returns the view to write into; the caller moves `at`. */
+  /**
+   * Ensures capacity for `byteCount` more bytes and returns the view to write to. The caller advances `at`.
+   */
   reserve(byteCount: number): DataView {
     if (this.at + byteCount > this.bytes.length) this.grow(byteCount);
     return this.view;
@@ -38,12 +42,12 @@ export class Writer {
     this.at += bytes.length;
   }
 
-  /** What was written: a view on memory that the writer goes on using. */
+  /** The bytes written so far. They share memory with the writer, which reuses it. */
   get written(): Uint8Array {
     return this.bytes.subarray(0, this.at);
   }
 
-  /** A copy of what was written, which the writer does not touch again. */
+  /** Returns a copy of the written bytes and resets the writer. */
   take(): Uint8Array {
     const taken = this.bytes.slice(0, this.at);
     this.at = 0;
@@ -58,6 +62,7 @@ export class Writer {
   }
 }
 
+/** A bounds-checked cursor over an input buffer. */
 export class Reader {
   readonly view: DataView;
   at = 0;
@@ -70,7 +75,7 @@ export class Reader {
     return this.bytes.length - this.at;
   }
 
-  /** The position of the next `byteCount` bytes, which are consumed. */
+  /** Consumes the next `byteCount` bytes and returns their offset. */
   skip(byteCount: number): number {
     const start = this.at;
     if (byteCount > this.bytes.length - start) throw new WireError(`ends ${byteCount} bytes short`);
@@ -78,7 +83,7 @@ export class Reader {
     return start;
   }
 
-  /** A view on the next `byteCount` bytes: shares memory with the input. */
+  /** Consumes and returns the next `byteCount` bytes. They share memory with the input. */
   raw(byteCount: number): Uint8Array {
     const start = this.skip(byteCount);
     return this.bytes.subarray(start, start + byteCount);
@@ -86,8 +91,8 @@ export class Reader {
 }
 
 /*
- * Texts of errors are put together apart from where they are thrown: the compiler may prepare what two
- * branches have in common before it knows whether either is taken.
+ * Error messages are built in separate functions. If they were inline, the optimizing compiler could hoist
+ * the formatting that two branches share into the fast path.
  */
 
 function isNoSuch(value: number, what: string): WireError {
@@ -139,8 +144,8 @@ function float64(isValid: (value: number) => boolean, name: string): Codec<numbe
 }
 
 /*
- * The same fields for codecs that are written out by hand: each throws WireError as the codec of its name
- * does.
+ * Field accessors for the hand-written codecs. Each throws a `WireError` in the same cases as the
+ * corresponding codec.
  */
 
 export function putPartition(view: DataView, at: number, value: number): void {
@@ -185,9 +190,9 @@ function isPosition(value: number): boolean {
   return Number.isSafeInteger(value) && value >= 0;
 }
 
-/** A whole number from 0 to 2^53-1: epochs, positions, versions, counts. */
+/** Codec for an integer from 0 to 2^53-1, such as an epoch, a log position, a version or a count. */
 export const position = float64(isPosition, 'position');
-/** Milliseconds with a fraction, of some clock. */
+/** Codec for a finite number, usually a time in fractional milliseconds. */
 export const time = float64((value) => Number.isFinite(value), 'time');
 
 export const boolean: Codec<boolean> = {
@@ -199,7 +204,9 @@ export const boolean: Codec<boolean> = {
   },
 };
 
-/** Text of code points 32 to 126, for identifiers and content types. */
+/**
+ * Returns a codec for printable ASCII strings (code points 32 to 126), such as identifiers and content types.
+ */
 export function ascii(lengthMax: number): Codec<string> {
   return {
     write(writer, value) {
@@ -229,7 +236,7 @@ export function ascii(lengthMax: number): Codec<string> {
   };
 }
 
-/** Bytes with their length before them; what is read shares memory with the frame. */
+/** Returns a codec for length-prefixed byte arrays. Decoded arrays share memory with the frame. */
 export function bytes(lengthMax: number): Codec<Uint8Array> {
   return {
     write(writer, value) {
@@ -272,7 +279,7 @@ export function optional<T>(item: Codec<T>): Codec<T | null> {
   };
 }
 
-/** One of a fixed set of words, as its index. New words go to the end. */
+/** Returns a codec for a string enum, encoded by index. Add new values only at the end. */
 export function word<const W extends readonly string[]>(words: W): Codec<W[number]> {
   return {
     write(writer, value) {
@@ -290,7 +297,7 @@ export function word<const W extends readonly string[]>(words: W): Codec<W[numbe
 
 type StructOf<F> = { [K in keyof F]: Decoded<F[K]> };
 
-/** An object: its fields in the order they are declared. */
+/** Returns a codec for an object. Its fields are encoded in declaration order. */
 export function struct<F extends Record<string, Codec<unknown>>>(fields: F): Codec<StructOf<F>> {
   const entries = Object.entries(fields) as [keyof F & string, Codec<unknown>][];
   return {
@@ -307,7 +314,10 @@ export function struct<F extends Record<string, Codec<unknown>>>(fields: F): Cod
 
 type TaggedOf<V> = { [K in keyof V]: { type: K } & Decoded<V[K]> }[keyof V];
 
-/** One of several structs, told apart by `type`. New kinds go to the end. */
+/**
+ * Returns a codec for a union of structs, discriminated by `type` and encoded by index. Add new variants only
+ * at the end.
+ */
 export function tagged<V extends Record<string, Codec<object>>>(variants: V): Codec<TaggedOf<V>> {
   const names = Object.keys(variants);
   const codecs: Codec<object>[] = Object.values(variants);
@@ -338,7 +348,7 @@ export function encode<T>(codec: Codec<T>, value: T): Uint8Array {
   return writer.take();
 }
 
-/** Reads a whole value; bytes left over are an error. */
+/** Decodes one value. Throws a `WireError` if the input is malformed or has trailing bytes. */
 export function decode<T>(codec: Codec<T>, input: Uint8Array): T {
   const reader = new Reader(input);
   const value = codec.read(reader);

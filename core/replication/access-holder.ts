@@ -1,32 +1,39 @@
 /**
- * Who may do what, as this worker holds it: the newest document that a controller or a peer has brought. It
- * is on the disk before it counts, and then passed on, so that a right that was taken away comes back with no
- * restart, and with no message that was late.
+ * Holds this worker's access policy: the latest version received from a controller or a peer. A policy is
+ * persisted before it takes effect or is propagated, so neither a restart nor a delayed message can restore a
+ * revoked permission.
  *
- *   offered --> on its way to the disk --> held --> told to peers and controllers
+ *   offered --> being persisted --> in effect --> announced to peers and controllers
  *
- * A disk may come back as an older image of itself. So what was found on it counts only once another process
- * has told what it holds.
+ * A disk may have been rolled back to an earlier state. The policy found on disk at startup therefore takes
+ * effect only after another process has reported its own version.
  */
 import type { AccessCopy } from '../protocol/access-copy.js';
 import type { WorkerId } from '../ring/ring-record.js';
 import { holds } from '../rules.js';
 import type { Context, PeerState } from './state/context.js';
 
-/** The same document is not sent to one peer again within this: its question may have crossed the answer. */
+/**
+ * Minimum interval between two sends of the same policy version to one peer, in milliseconds. The peer's
+ * request may have crossed the response.
+ */
 const resendMs = 1_000;
 
+/** Persists, activates and propagates the access policy. */
 export class AccessHolder {
   private isOn = false;
   private held: AccessCopy | null = null;
-  /** Version of the newest that is on the disk, or on its way there. */
+  /** Latest policy version that is persisted or being persisted. */
   private newest = 0;
   private isCompared = false;
   private readonly sent = new WeakMap<PeerState, { version: number; at: number }>();
 
   constructor(private readonly context: Context) {}
 
-  /** To be called first, with what was on the disk; a worker for which it is not called takes no document. */
+  /**
+   * Initializes the holder with the policy found on disk, or null if there is none. Until this is called, all
+   * offered policies are ignored.
+   */
   open(found: AccessCopy | null): void {
     this.isOn = true;
     this.held = found;
@@ -42,13 +49,13 @@ export class AccessHolder {
     }
     if (!context.isPossible(copy.version, this.newest, from)) return;
     this.newest = copy.version;
-    // What was read shares memory with its frame.
+    // Copy the body, because the decoded message shares memory with its frame.
     const { version, hash } = copy;
     const own = { version, hash, body: copy.body.slice() };
     context.emit({ type: 'keepAccess', copy: own, done: (isGood) => this.kept(own, isGood) });
   }
 
-  /** `isGood`: it is what its hash says. */
+  /** Activates and announces a persisted policy. `isGood` is false if the body does not match its hash. */
   private kept(copy: AccessCopy, isGood: boolean): void {
     if (!isGood) {
       if (this.newest === copy.version) this.newest = this.held?.version ?? 0;
@@ -61,7 +68,7 @@ export class AccessHolder {
     for (const controller of this.context.controllers.keys()) this.tellController(controller);
   }
 
-  /** What lay on the disk is as new as what others have. */
+  /** Activates the policy found on disk, once it is known that another process has no newer one. */
   private compared(): void {
     if (this.isCompared) return;
     this.isCompared = true;
@@ -71,17 +78,20 @@ export class AccessHolder {
   tick(): void {
     if (this.isCompared || !this.isOn) return;
     const { members } = this.context.ring ?? {};
-    // There is nobody who could know better.
+    // In a single-worker cluster, no peer can have a newer policy.
     if (members !== undefined && Object.keys(members).length === 1) this.compared();
   }
 
-  /** One that has no document says nothing, and is told by who has one. */
+  /**
+   * Sends the policy version to a peer. A worker without a policy sends nothing and waits for an
+   * announcement.
+   */
   tellPeer({ run }: PeerState): void {
     if (this.held === null) return;
     this.context.send(run.id, { type: 'accessVersion', version: this.held.version });
   }
 
-  /** A peer says what it holds; 0 if nothing. */
+  /** Handles a peer's announcement of its policy version. Version 0 means that the peer has no policy. */
   heard(from: WorkerId, version: number): void {
     const { context, held } = this;
     const peer = context.peers.get(from);

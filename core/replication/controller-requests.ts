@@ -1,4 +1,4 @@
-/** What a controller may ask of a worker, and which part of the machine does it. */
+/** Routes controller commands to the components of the replica state machine. */
 import type { ControlRequest } from '../protocol/control-message.js';
 import type { AccessHolder } from './access-holder.js';
 import type { Context } from './state/context.js';
@@ -43,7 +43,7 @@ export class ControllerRequests {
         return this.sendRing(controller, request.requestId);
       case 'reportAll': {
         const state = context.controllers.get(controller);
-        // What was told of the store may have been lost as well.
+        // The controller may also have lost the local store report.
         if (state !== undefined)
           Object.assign(state, { full: true, toldOfStore: '', reportedConfiguration: null });
         return this.heartbeat.sendSoon();
@@ -70,7 +70,7 @@ export class ControllerRequests {
         return this.writeHold.take(controller, request);
       case 'longHold':
         return this.writeHold.hold(controller, request.requestId, request.holdMs);
-      // Carried out beside the machine.
+      // These commands are handled outside the state machine.
       case 'restore':
       case 'relay':
       case 'backup':

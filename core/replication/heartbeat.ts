@@ -1,5 +1,6 @@
 /**
- * What a worker tells its controllers: everything once, then what has changed; and which peers it hears.
+ * Worker heartbeats. The first heartbeat to a controller reports all replicas, and later ones only those that
+ * changed. Every heartbeat also reports which peers are reachable.
  */
 import type { ReplicaReport } from '../protocol/control-message.js';
 import type { Context, ControllerState } from './state/context.js';
@@ -7,13 +8,14 @@ import type { Progress } from './state/leader.js';
 import { isServing } from './primary/read-lease.js';
 import type { Replica } from './state/replica.js';
 
-/** A follower that lacks no more entries than these counts as in sync. */
+/** Maximum lag, in entries, at which a follower still counts as caught up. */
 const caughtUpLagMax = 4_096;
 
 function isCaughtUp(replica: Replica, { synced, state, matchSeq }: Progress): boolean {
   return synced && state === 'inSync' && replica.log.lastSeq - matchSeq <= caughtUpLagMax;
 }
 
+/** Builds the status of a replica that is reported to the controller. */
 export function replicaReport(replica: Replica): ReplicaReport {
   const serving = isServing(replica);
   const followers = [];
@@ -40,6 +42,7 @@ export function replicaReport(replica: Replica): ReplicaReport {
   };
 }
 
+/** Sends heartbeats to controllers, and the position of the local store to peers. */
 export class Heartbeat {
   private dueAt = -Infinity;
   private isWanted = false;
@@ -50,23 +53,22 @@ export class Heartbeat {
   tick(): void {
     const { now, limits } = this.context;
     const { heartbeatMs, tickMs } = limits;
-    // A tick that comes a moment early must not leave it to the next, which is far away while the worker is
-    // idle.
+    // Tolerate a slightly early tick: on an idle worker, the next tick is far away.
     const isDue = now >= this.dueAt - tickMs / 2;
-    // A disk that fills up is told at once: disks fill up together, and a partition must not move to the
-    // next.
+    // Report a change in disk pressure immediately. Disks tend to fill up together, and a partition must not
+    // be moved to another full one.
     const { isHigh } = this.context.diskPressure;
     if (!isDue && !this.isWanted && isHigh === this.toldDiskPressure) return;
     this.isWanted = false;
     this.toldDiskPressure = isHigh;
-    // The next is due by the clock: one that is late or out of turn does not put it off.
+    // Keep a fixed schedule: a late or extra heartbeat does not shift later ones.
     if (isDue) this.dueAt = Math.max(this.dueAt + heartbeatMs, now + heartbeatMs / 2);
     for (const [controller, state] of this.context.controllers) this.send(controller, state);
     this.tellPeers();
     this.context.deleted.clear();
   }
 
-  /** Peers remember how far this worker's store has come, and notice if it comes back with less. */
+  /** Sends the position of the local store to peers, so that they can detect a rollback of its disk. */
   tellPeers(): void {
     const { peers, standing } = this.context;
     const own = standing.ownStore();
@@ -77,14 +79,14 @@ export class Heartbeat {
     }
   }
 
-  /** The next tick sends a heartbeat: something happened that the controller waits for. */
+  /** Requests a heartbeat on the next tick, for a change that the controller is waiting for. */
   sendSoon(): void {
     this.isWanted = true;
   }
 
   private send(controller: string, state: ControllerState): void {
     const { context } = this;
-    // The store comes first, since it says what the rest is worth.
+    // Report the local store first, because it determines whether the replica reports can be trusted.
     this.tellOfStore(controller, state);
     const replicas: ReplicaReport[] = [];
     for (const replica of context.replicas.values()) {
@@ -126,13 +128,13 @@ export class Heartbeat {
     const beside = report.putAside.map(({ number, bytes }) => `${number}:${bytes}`).join();
     const { position, home, hasDiskPressure, votes, doubt } = report;
     const said = `${position} ${home} ${hasDiskPressure} ${beside} ${votes} ${doubt}`;
-    // Until it has its vote it goes on asking: an answer may have been lost.
+    // Repeat the report until the local store may vote, because the controller's response may have been lost.
     if (said === state.toldOfStore && votes) return;
     state.toldOfStore = said;
     context.report(controller, report);
   }
 
-  /** A follower may fall behind without any event: each heartbeat looks whether it has. */
+  /** Rechecks whether each follower is caught up. A follower can fall behind without causing any event. */
   private noteCaughtUp(replica: Replica): void {
     for (const progress of replica.leader?.peers.values() ?? []) {
       const found = isCaughtUp(replica, progress);

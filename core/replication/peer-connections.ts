@@ -1,4 +1,7 @@
-/** What begins and ends with a stream to another worker: who it is, and how far its replicas are. */
+/**
+ * Handles the opening and closing of peer connections: records the peer's identity and resets the replication
+ * progress of its replicas.
+ */
 import type { PeerRun } from '../protocol/log-command.js';
 import { leapMax } from '../ring/epoch-values.js';
 import type { WorkerId } from '../ring/ring-record.js';
@@ -70,7 +73,10 @@ export class PeerConnections {
   }
 }
 
-/** Remembered, it would make every true run of the store an older one. */
+/**
+ * Returns whether a boot count is implausibly high. Recording it would make every real boot of that local
+ * store look like a stale disk.
+ */
 function hasImpossibleCount({ bootCount }: PeerRun, seen: PeerRun | undefined): boolean {
   return bootCount > (seen?.bootCount ?? 0) + leapMax && holds('no-impossible-epoch');
 }

@@ -1,4 +1,4 @@
-/** What another worker may say, and which part of the machine it is for. */
+/** Routes messages from other workers to the components of the replica state machine. */
 import type { PeerMessage, PeerMessageOf } from '../protocol/peer-message.js';
 import { encodeRing } from '../protocol/ring-payload.js';
 import { doubtByRuns } from '../protocol/store-runs.js';
@@ -13,6 +13,7 @@ import type { LogSender } from './primary/log-sender.js';
 import type { RingChange } from './roles/ring-change.js';
 import type { LogRepair } from './primary/log-repair.js';
 
+/** The components that handle peer messages. */
 export interface PeerFacing {
   logReceiver: LogReceiver;
   catchUp: CatchUp;
@@ -44,7 +45,7 @@ export class PeerDispatch {
     }
   }
 
-  /** All but the two kinds of message that every write sends. */
+  /** Handles all messages except `append` and `ack`, which are on the path of every write. */
   private takeRare(from: WorkerId, message: Exclude<PeerMessage, { type: 'append' | 'ack' }>): void {
     if ('partition' in message && !this.context.isPartition(message.partition)) return;
     switch (message.type) {
@@ -74,7 +75,7 @@ export class PeerDispatch {
         return this.toLeader(from, message);
       case 'ringVersion': {
         const { ring, standing } = this.context;
-        // What nobody has compared may hold the ring of another cluster.
+        // An unverified local store may contain the ring of another cluster, so do not propagate it.
         if (ring === null || ring.version <= message.version || !standing.isConfirmed) return;
         return this.context.send(from, { type: 'ring', payload: encodeRing(ring) });
       }
@@ -115,7 +116,10 @@ export class PeerDispatch {
     if (leader.pause !== null) this.parts.handover.tellIfCaughtUp(replica, leader, leader.pause);
   }
 
-  /** Who has never heard of the store cannot say that it is the newest. */
+  /**
+   * Checks a peer's local store against its last known position and responds with the result. No response is
+   * sent for an unknown local store, because this worker cannot confirm that it is up to date.
+   */
   private compare(from: WorkerId, { storeId, runId, position, runs }: PeerMessageOf<'ownStore'>): void {
     const { peerMemory } = this.context;
     const heard = peerMemory.positionOf(from, storeId);
@@ -128,7 +132,10 @@ export class PeerDispatch {
     this.context.send(from, { type: 'compared', storeId, runId, doubt });
   }
 
-  /** To be called with the first vote of a run: what casts it is no older image of its disk. */
+  /**
+   * Persists a peer's boot on its first `append` or `ack`. A peer that takes part in replication is not
+   * running on a stale disk.
+   */
   private rememberRunOf(from: WorkerId): void {
     const peer = this.context.peers.get(from);
     if (peer === undefined || peer.isRemembered) return;

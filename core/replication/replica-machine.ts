@@ -1,9 +1,9 @@
 /**
- * The replica machine of one worker: all its partitions, fed with events that carry the time, leaving effects
- * behind. It reads no clock, touches no disk and no socket. `docs/architecture.md` tells the protocol.
+ * The replica state machine of one worker, covering all its partitions. It consumes timestamped events and
+ * returns effects; it accesses no clock, disk or socket. See `docs/architecture.md` for the protocol.
  *
- * Each public method is one event. The shell runs the effects it returns in list order and comes back with
- * `resume` for those that are answered later.
+ * Each public method that takes an `Instant` is one event. The caller runs the returned effects in order, and
+ * calls `resume` when an asynchronous effect completes.
  */
 import type { Limits } from '../limits.js';
 import type { AccessCopy } from '../protocol/access-copy.js';
@@ -44,22 +44,26 @@ export interface MachineOptions {
   limits: Limits;
   checksum: Checksum;
   recovered: RecoveredStore;
-  /** By lease if it is not said. */
+  /** The read mode. Defaults to `lease`. */
   reads?: ReadRight;
-  /** Counted into; one of its own if none is given. */
+  /** The stats to update. Defaults to a new instance. */
   measurements?: Measurements;
-  /** The document of who may do what that was on the disk; left out where none is taken. */
+  /**
+   * The access policy found on disk, or null if there is none. If omitted, the machine ignores access
+   * policies.
+   */
   heldAccess?: AccessCopy | null;
   rejectedConfiguration?: Context['rejectedConfiguration'];
-  /** Durable position of the store's log. */
+  /** Returns the durable position of the local store. */
   position?: () => number;
-  /** What waits to be sent to a peer. */
+  /** Returns the size of a peer's send queue, in bytes. */
   queuedTo?: (peer: WorkerId) => number;
 }
 
+/** The deterministic state machine that makes all replication decisions of a worker. */
 export class ReplicaMachine {
   readonly context: Context;
-  /** What has to be known of queues before a job of one is handed out. */
+  /** Queue state that must be loaded before a job can be delivered. */
   readonly queues: QueueReads;
   private readonly parts: ReplicaParts;
   private readonly ticks: ReplicaTicks;
@@ -86,11 +90,12 @@ export class ReplicaMachine {
     for (const run of recovered.peerRuns) context.peerMemory.remember(run);
   }
 
-  /** First event: `recovered` is what the machine was made with. */
+  /** Handles the first event. `recovered` must be the value that was passed to the constructor. */
   start(at: Instant, recovered: RecoveredStore): Effect[] {
     return this.step(at, () => {
       const { context } = this;
-      // The lease in use now may have been granted by the run before without being on the disk yet.
+      // The previous boot may have granted leases of the configured duration before that duration was
+      // persisted.
       const granted = Math.max(recovered.leaseMs, context.limits.leaseMs);
       context.quietUntil = recovered.leaseMs > 0 ? at.now + granted : at.now;
       if (recovered.leaseMs < context.limits.leaseMs) {
@@ -109,19 +114,21 @@ export class ReplicaMachine {
     });
   }
 
-  /** Continues an effect that carries `done`. */
+  /** Runs the `done` callback of a completed effect. */
   resume(at: Instant, run: () => void): Effect[] {
     if (!this.begin(at)) return [];
     run();
     return this.end();
   }
 
-  /** For a mark: {@link waitForWrites}. */
+  /** True while writes are paused for a consistent cut. See {@link waitForWrites}. */
   get holdsWrites(): boolean {
     return this.context.heldWrites !== null;
   }
 
-  /** `run` is called when writes are taken again. False if too many wait: it is refused then. */
+  /**
+   * Calls `run` when writes resume. Returns false if too many are waiting; the write must then be rejected.
+   */
   waitForWrites(run: () => void): boolean {
     return this.parts.writeHold.wait(run);
   }
@@ -164,7 +171,7 @@ export class ReplicaMachine {
     return this.end();
   }
 
-  /** `table`: what the table shows of the range in this very turn. */
+  /** Reads a key range. `table` must have been read in the same event loop iteration. */
   readRange(
     at: Instant,
     partition: number,
@@ -194,7 +201,7 @@ export class ReplicaMachine {
     return this.end();
   }
 
-  /** Of any replica. */
+  /** Reads committed entries. Any replica can serve this. */
   readPast(at: Instant, partition: number, read: PastRead, done: PastDone): Effect[] {
     if (!this.begin(at)) return [];
     const replica = this.context.replicas.get(partition);
@@ -203,20 +210,20 @@ export class ReplicaMachine {
     return this.end();
   }
 
-  /** By the clock of its log; null if it is not led here. */
+  /** Returns the current log time of a partition, or null if this worker is not its active leader. */
   logTime(at: Instant, partition: number): number | null {
     const replica = this.context.replicas.get(partition);
     if (replica?.leader?.active !== true || !this.begin(at)) return null;
     return nextLogTime(this.context, replica);
   }
 
-  /** `run` is called once when more is committed in the partition, as long as it is led here. */
+  /** Calls `run` once, when the partition's commit position next advances while this worker leads it. */
   awaitCommit(partition: number, run: () => void): void {
     const waiters = this.context.replicas.get(partition)?.commitWaiters ?? [];
     if (!waiters.includes(run)) waiters.push(run);
   }
 
-  /** What memory knows of a key, so that the table need not be asked; undefined if it has to be. */
+  /** Returns the cached state of a key, or undefined if the table must be read. */
   known(partition: number, operation: Operation, isRead: boolean): CachedRow | undefined {
     const replica = this.context.replicas.get(partition);
     return replica === undefined ? undefined : this.parts.reads.known(replica, operation, isRead);
@@ -246,7 +253,7 @@ export class ReplicaMachine {
     return this.end();
   }
 
-  /** `runId`: of the controller's process. */
+  /** Registers a controller connection. `runId` is the run ID of the controller process. */
   controllerConnected(at: Instant, controller: string, runId: string): Effect[] {
     return this.step(at, () => {
       this.context.controllers.set(controller, {
@@ -276,7 +283,10 @@ export class ReplicaMachine {
     return this.step(at, () => this.parts.applier.checkpointed(positions));
   }
 
-  /** A row of this partition does not match its checksum; null for what all partitions share. */
+  /**
+   * Handles a corrupt row in a partition. A null `partition` means that a structure shared by all partitions
+   * is corrupt.
+   */
   foundCorruption(at: Instant, partition: number | null): Effect[] {
     return this.step(at, () => {
       if (partition === null) return this.context.standing.breaks('the structure of its table is damaged');
@@ -293,7 +303,7 @@ export class ReplicaMachine {
     return this.step(at, () => this.parts.applier.measured(space));
   }
 
-  /** Asks for its primaries to be handed over. */
+  /** Starts a graceful shutdown by requesting a handover of this worker's primaries. */
   leave(at: Instant): Effect[] {
     return this.step(at, () => {
       this.context.leaving = true;
@@ -302,7 +312,7 @@ export class ReplicaMachine {
     });
   }
 
-  /** End of a tick of the event loop: what piled up goes out together. */
+  /** Writes and sends the batched entries. Called at the end of an event loop iteration. */
   flush(at: Instant): Effect[] {
     if (!this.begin(at)) return [];
     const { dirty } = this.context;
@@ -315,12 +325,12 @@ export class ReplicaMachine {
     return this.end();
   }
 
-  /** Nothing is under way that the next tick would move on. */
+  /** True if the next tick has no work in progress to advance. */
   get isIdle(): boolean {
     return this.ticks.isIdle;
   }
 
-  /** Memory has yet to let go of something that the table shows. */
+  /** True if some applied entries have not been released from memory yet. */
   get isFinishing(): boolean {
     return this.parts.applier.isFinishing;
   }
@@ -336,7 +346,7 @@ export class ReplicaMachine {
     return this.end();
   }
 
-  /** False if the machine has stopped: nothing may be done then. */
+  /** Starts a step. Returns false if the machine has stopped, in which case the event must be ignored. */
   private begin(at: Instant): boolean {
     const { context } = this;
     if (context.stopped) return false;

@@ -1,6 +1,6 @@
 /**
- * The parts of the replica machine and how they are joined. All their state is in the context that they
- * share.
+ * Creates and connects the components of the replica state machine. They share their state through one
+ * `Context`.
  */
 import { AccessHolder } from './access-holder.js';
 import { CatchUp } from './backup/catch-up.js';
@@ -33,7 +33,7 @@ export class ReplicaParts {
   readonly heartbeat: Heartbeat;
   readonly access: AccessHolder;
 
-  /** Of a primary. */
+  /** Components of the primary role. */
   readonly reads: Reads;
   readonly rangeReads: RangeReads;
   readonly changeReads: ChangeReads;
@@ -43,17 +43,17 @@ export class ReplicaParts {
   readonly logSender: LogSender;
   readonly logRepair: LogRepair;
 
-  /** Of a backup or learner. */
+  /** Components of the follower and learner roles. */
   readonly catchUp: CatchUp;
   readonly logReceiver: LogReceiver;
 
-  /** From one role to another. */
+  /** Components that handle role transitions. */
   readonly leadership: Leadership;
   readonly fencing: Fencing;
   readonly handover: Handover;
   readonly ringChange: RingChange;
 
-  /** What others say, and whom it is for. */
+  /** Components that route incoming messages. */
   readonly peerDispatch: PeerDispatch;
   readonly peerConnections: PeerConnections;
   readonly controllerRequests: ControllerRequests;

@@ -1,4 +1,7 @@
-/** What time alone moves on: deadlines, leases, retries, reports. A replica that is idle costs nothing. */
+/**
+ * Timer-driven work of the replica state machine: deadlines, lease renewals, retries and heartbeats. Most
+ * ticks skip idle replicas.
+ */
 import type { ReplicaParts } from './replica-parts.js';
 import type { Replica } from './state/replica.js';
 import { isIdle } from './state/replica.js';
@@ -10,19 +13,22 @@ export class ReplicaTicks {
 
   constructor(private readonly parts: ReplicaParts) {}
 
-  /** Something has happened: the next tick looks at every replica. */
+  /** Records activity, so that the next tick checks every replica. */
   wake(): void {
     this.plan.isActive = true;
   }
 
-  /** As the last tick left it, with nothing happened since, and nothing that has to be tried again. */
+  /** True if nothing has happened since the last tick and no work is waiting for a retry. */
   get isIdle(): boolean {
     const { context, applier, writeHold } = this.parts;
     const isWorking = applier.isFinishing || writeHold.isBusy;
     return !this.plan.isActive && !context.diskPressure.isHigh && !isWorking;
   }
 
-  /** What the tick has to look at: to be asked before it counts as something that happened. */
+  /**
+   * Returns the work that this tick must cover. Call this before the tick's step starts, because every step
+   * counts as activity.
+   */
   scope(now: number): TickScope {
     return this.plan.begin(now, this.parts.context.limits.leaseRenewalMs);
   }
@@ -72,7 +78,7 @@ export class ReplicaTicks {
     if (replica.unresolved.length > 0 || leader?.active === false || isReview) ringChange.review(replica);
   }
 
-  /** Something small to write: that it works tells that there is room again. */
+  /** Attempts a small write. Success shows that the disk is writable again. */
   private probeDisk(): void {
     const { context } = this.parts;
     context.submit({ type: 'lease', leaseMs: context.limits.leaseMs });

@@ -1,8 +1,9 @@
 /**
- * Whom a worker follows: workers that its own ring names. Another one may know the cluster's key and still be
- * wrong, or of ill will. It learns what it wants to know, since it may be about to join; but nothing that it
- * sends changes a log, a ring, or what this worker makes of its own disk. One that knows no ring has nothing
- * to lose, and takes it from whoever has one.
+ * Restricts messages from non-members. A worker follows only the workers that its own ring lists, because a
+ * non-member may have the cluster key and still be misconfigured or malicious. A non-member's queries are
+ * answered, since it may be about to join, but its messages cannot change a log, the ring or the access
+ * policy, or make the worker distrust its local store. A worker without a ring has nothing to lose and
+ * accepts a ring from any peer.
  */
 import type { PeerMessage } from '../protocol/peer-message.js';
 import type { RingRecord, WorkerId } from '../ring/ring-record.js';
@@ -23,13 +24,14 @@ const leading = new Set<PeerMessage['type']>([
   'access',
 ]);
 
+/** Returns whether the ring lists a worker as member, voter or learner. Always true if there is no ring. */
 export function isMember(ring: RingRecord | null, id: WorkerId): boolean {
   if (ring === null || Object.hasOwn(ring.members, id)) return true;
   const isNamed = (found: { id: WorkerId }) => found.id === id;
   return ring.partitions.some(({ voters, learners }) => voters.some(isNamed) || learners.some(isNamed));
 }
 
-/** Whether a message of one that the ring does not name is taken. */
+/** Returns whether a message from a non-member is accepted. Rejected messages are counted and logged. */
 export function isTakenFromStranger(context: Context, peer: PeerState, message: PeerMessage): boolean {
   const isJudgement = message.type === 'compared' && message.doubt !== '';
   if ((!isJudgement && !leading.has(message.type)) || !holds('strangers-are-not-followed')) return true;

@@ -1,22 +1,22 @@
 /**
- * What a tick has to look at. An idle replica is looked at only when leases are renewed, at times that all
- * partitions share, so that a worker does not look at hundreds of them for nothing. Now and then each is held
- * against the ring again, whatever happened.
+ * Decides how much work a tick does. Idle replicas are checked only at lease renewal times, which all
+ * partitions share, so that a worker does not scan hundreds of them on every tick. Every `reviewTicks` ticks,
+ * all replicas are also reconciled with the ring.
  */
 
 const reviewTicks = 20;
 
 export interface TickScope {
-  /** Every replica is held against the ring, idle or not. */
+  /** True if every replica, idle or not, must be reconciled with the ring. */
   isReview: boolean;
-  /** Idle leaders may have to give a sign of life. */
+  /** True if idle leaders may have to send heartbeats. */
   renewsLeases: boolean;
-  /** Any replica may have to be looked at. */
+  /** True if the replicas must be scanned at all. */
   isDue: boolean;
 }
 
 export class TickPlan {
-  /** Something has happened since the last tick, or that tick found a replica that is not idle. */
+  /** True if an event has occurred since the last tick, or that tick found a replica that is not idle. */
   isActive = true;
   private ticks = 0;
   private tickedAt = -Infinity;

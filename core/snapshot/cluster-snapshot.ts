@@ -1,41 +1,45 @@
 /**
- * What the live page is told: the cluster at one moment, small enough to be sent several times a second to
- * several viewers. The controller builds it, the page draws it; both have its shape from here.
+ * The data model of the status page: the state of the cluster at one point in time. It is small enough to be
+ * sent to several viewers several times per second. The controller builds it and the page renders it.
  */
 import type { WorkerId } from '../ring/ring-record.js';
 
 /**
- * The one word for the whole. `fewCopies`: all is as it was asked for, which is fewer than three copies.
- * `standby`: another operator is the active one, and this one knows nothing of the workers.
+ * The overall health of the cluster. `fewCopies` means healthy, but with a replication factor below 3.
+ * `standby` means that another operator is active and this one has no information about the workers.
  */
 export type Condition =
   'starting' | 'healthy' | 'fewCopies' | 'repairing' | 'unavailable' | 'stopped' | 'standby';
 
-/** How well the store is backed up. */
+/** The backup status of the cluster. */
 export interface BackupSnapshot {
-  /** `none`: there is none, and none is late. `unknown`: nobody has looked into the target yet. */
+  /**
+   * `none` means that there is no backup and none is overdue. `unknown` means that the target has not been
+   * read yet.
+   */
   state: 'good' | 'late' | 'failed' | 'none' | 'unknown';
-  /** One sentence without its end. */
+  /** A one-sentence message without a final period. */
   text: string;
-  /** The instant that the newest good one shows; 0 without any. */
+  /** Recovery point of the latest successful backup, or 0 if there is none. */
   lastGoodMs: number;
   lastGoodBytes: number;
-  /** Every instant of this stretch can be restored; null where only whole backups can. */
+  /** The point-in-time recovery window, or null if only full backups can be restored. */
   restorable: { fromMs: number; toMs: number } | null;
 }
 
+/** The cluster-wide part of a snapshot. */
 export interface ClusterHead {
   condition: Condition;
   clusterId: string;
-  /** The controller that says so. */
+  /** The controller that produced the snapshot. */
   controller: string;
-  /** Which operator is active, for `standby`; '' if that is not known. */
+  /** For `standby`, the active operator, or '' if it is unknown. */
   active: string;
   ringVersion: number;
   epochCounter: number;
   partitionCount: number;
   replicationFactor: number;
-  /** What is being done, and what is awaited; 'nothing' if nothing is. */
+  /** The controller's current activity. `awaited` is what it is waiting for, or 'nothing'. */
   phase: string;
   awaited: string;
   counts: {
@@ -46,9 +50,9 @@ export interface ClusterHead {
     fewCopies: number;
     moving: number;
   };
-  /** Until all is replicated again, if that can be told; milliseconds. */
+  /** Estimated time until all partitions are fully replicated, in milliseconds, or null if unknown. */
   remainingMs: number | null;
-  /** Silence after which a worker is suspected. */
+  /** Time without heartbeats after which a worker is suspected, in milliseconds. */
   suspicionMs: number;
   /** Absent in the snapshot of a standby operator. */
   backup?: BackupSnapshot;
@@ -56,13 +60,13 @@ export interface ClusterHead {
 
 export type WorkerState = 'starting' | 'ready' | 'suspected' | 'lost' | 'leaving' | 'draining';
 
-/** Whether a worker may be restarted now. */
+/** Whether it is safe to restart a worker now. */
 export interface RestartSnapshot {
-  /** Nothing is lost by it, and every key can be used meanwhile. */
+  /** True if a restart loses no data and all keys remain available. */
   safe: boolean;
-  /** Partitions that can be used now, and could not while it is away. */
+  /** Number of available partitions that would lose their quorum while the worker is down. */
   withoutQuorum: number;
-  /** Why it should stay, as a sentence without its end; '' if it may go. */
+  /** Why the worker should not be restarted, without a final period, or '' if it is safe. */
   reason: string;
 }
 
@@ -75,21 +79,23 @@ export interface WorkerSnapshot {
   primaries: number;
   replicas: number;
   learners: number;
-  /** Replicas of it that lag behind their primaries, and by how many entries the worst one does. */
+  /** Number of its replicas that lag behind their primaries. `lagEntries` is the largest lag. */
   behind: number;
   lagEntries: number;
   diskFull: boolean;
-  /** Bytes of its files, and bytes that its disk has left; null while they are not known. */
+  /** Size of its files and free space on its disk, in bytes, or null if unknown. */
   disk: { used: number; free: number } | null;
-  /** Writes a second that it acknowledged of late; null while that is not known. */
+  /** Recent rate of acknowledged writes, or null if unknown. */
   writesPerSecond: number | null;
   restart: RestartSnapshot;
 }
 
 /**
- * `unheard`: after a start of the controller, workers have not reported yet. `few`: all replicas that were
- * asked for are there, fewer than three. `leaderless`: enough replicas are there, and none serves: a failover
- * is due or under way.
+ * The state of a partition.
+ *
+ * - `unheard`: the workers have not reported since the controller started.
+ * - `few`: fully replicated, but with a replication factor below 3.
+ * - `leaderless`: enough replicas are up but none is serving, so a failover is due or in progress.
  */
 export type PartitionState = 'unheard' | 'full' | 'few' | 'under' | 'leaderless' | 'noQuorum' | 'new';
 
@@ -97,59 +103,68 @@ export interface PartitionSnapshot {
   state: PartitionState;
   moving: boolean;
   epoch: number;
-  /** Indexes into the list of workers; -1 for one that is not in it. */
+  /**
+   * Index into the list of workers, or -1 for a worker that is not listed. The same applies to `voters` and
+   * `learners`.
+   */
   primary: number;
   voters: number[];
   learners: number[];
 }
 
-/** Something that is going on. */
+/** An operation in progress. */
 export interface WorkSnapshot {
   /**
-   * The kinds of a reconfiguration; `copy`: a new replica is filled; `absence`: a lost worker's replicas will
-   * be rebuilt elsewhere, or cannot be.
+   * The kind of reconfiguration, or `copy` for a replica rebuild, or `absence` for a dead worker whose
+   * replicas are waiting to be rebuilt elsewhere.
    */
   kind: 'first' | 'failover' | 'move' | 'replace' | 'copy' | 'absence';
-  /** Whom it is about: where copies go, who is absent; '' for several. */
+  /** The target of the rebuild or the dead worker; '' if several workers are involved. */
   worker: WorkerId;
   partitions: number;
   done: number;
-  /** Since it began; null where that is not known. */
+  /** Time since the operation started, or null if unknown. */
   elapsedMs: number | null;
-  /** Of an absence: until its replicas are rebuilt elsewhere; null if nobody else could take them. */
+  /**
+   * For `absence`, the time until the replicas are rebuilt elsewhere, or null if no other worker can take
+   * them.
+   */
   remainingMs: number | null;
-  /** Of a copy: entries that the farthest one still lacks. */
+  /** For `copy`, the number of entries that the slowest replica still lacks. */
   lagEntries: number;
 }
 
-/** One stretch of time of all workers together. */
+/** Write statistics for one time slot, across all workers. */
 export interface LatencySlot {
-  /** Its number: the wall clock divided by the length of a slot. */
+  /** The slot number: wall clock time divided by the slot length. */
   slot: number;
   writes: number;
   failed: number;
-  /** Milliseconds from a write that was read whole to its quorum; null without any. */
+  /**
+   * Latency from the complete receipt of a write to its commit, in milliseconds. Null if there were no
+   * writes.
+   */
   p50: number | null;
   p99: number | null;
 }
 
 export interface LatencySnapshot {
   slotMs: number;
-  /** How many slots are kept. */
+  /** Number of slots that are retained. */
   slotsMax: number;
-  /** In ascending order; one that is missing had no writes. */
+  /** In ascending order. Slots without writes may be omitted. */
   slots: LatencySlot[];
 }
 
 export type Severity = 'info' | 'warning';
 
 export interface EventSnapshot {
-  /** Ascending. */
+  /** Increases with each event. */
   id: number;
-  /** Milliseconds since 1970, by the controller's clock. */
+  /** Milliseconds since the Unix epoch, on the controller's clock. */
   at: number;
   severity: Severity;
-  /** One word: what kind of thing happened. */
+  /** A single word that identifies the type of event. */
   reason: string;
   text: string;
 }
@@ -157,13 +172,13 @@ export interface EventSnapshot {
 export interface ClusterSnapshot {
   head: ClusterHead;
   workers: WorkerSnapshot[];
-  /** For each worker how long ago it was heard, in milliseconds; null if never. */
+  /** For each worker, the time since its last heartbeat in milliseconds, or null if there was none. */
   ages: (number | null)[];
-  /** One text for each partition: see partition-text. */
+  /** One string per partition, in the format of `partition-text.ts`. */
   partitions: string[];
   works: WorkSnapshot[];
   latency: LatencySnapshot;
   events: EventSnapshot[];
-  /** The controller's wall clock when this was true. */
+  /** The controller's wall clock time when the snapshot was taken. */
   at: number;
 }

@@ -1,7 +1,7 @@
 /**
- * How long writes took to reach their quorum, over the last minutes: counts in buckets, per slot of time, in
- * memory of a fixed size. A worker keeps one and pays an addition per write; quantiles are made of it when
- * somebody looks, over as many workers as there are.
+ * Commit latency over the last ten minutes, as one histogram per time slot in fixed-size memory. Each worker
+ * keeps its own history, at the cost of one addition per write. Quantiles are computed on demand across all
+ * workers.
  */
 import { assert } from '../assert.js';
 import type { LatencySlot } from './cluster-snapshot.js';
@@ -9,19 +9,22 @@ import type { LatencySlot } from './cluster-snapshot.js';
 export const slotMs = 5_000;
 export const slotsMax = 120;
 
-/** Here the first bucket ends; each next one at 2^(1/4) times the one before, so quantiles err by 10 %. */
+/**
+ * Upper bound of the first bucket, in milliseconds. Each further bound is 2^(1/4) times the previous one, so
+ * quantiles are accurate to about 10%.
+ */
 const firstBucketMs = 0.0625;
 const bucketsPerOctave = 4;
-/** The last one holds everything from 19 s on. */
+/** Number of buckets. The last one also counts all latencies above its bound of about 19 seconds. */
 export const bucketCount = 74;
 
-/** What happened in one slot, from one worker. */
+/** The counts of one worker for one time slot. */
 export interface SlotCounts {
-  /** The wall clock divided by `slotMs`. */
+  /** The slot number: wall clock time divided by `slotMs`. */
   slot: number;
-  /** Requests of all kinds that were answered with 500 or more: no quorum, outcome unknown. */
+  /** Number of requests of any kind that failed with a 5xx status, such as no quorum or unknown outcome. */
   failed: number;
-  /** Pairs of a bucket and how many writes fell into it, for those that are not empty. */
+  /** The number of writes in each non-empty bucket. */
   counts: [bucket: number, writes: number][];
 }
 
@@ -35,7 +38,7 @@ export function bucketOf(latencyMs: number): number {
   return Math.min(bucket, bucketCount - 1);
 }
 
-/** Where the bucket ends. */
+/** Returns the upper bound of a bucket, in milliseconds. */
 function bucketEndMs(bucket: number): number {
   return firstBucketMs * 2 ** (bucket / bucketsPerOctave);
 }
@@ -55,7 +58,7 @@ export class LatencyHistory {
     this.failures[row] = (this.failures[row] ?? 0) + 1;
   }
 
-  /** What was counted in the slots from `since` on that are not too old to be told apart, in order. */
+  /** Returns the counts of the retained slots from number `since` onward, in order. */
   from(since: number, wallMs: number): SlotCounts[] {
     const newest = slotAt(wallMs);
     const told: SlotCounts[] = [];
@@ -81,7 +84,7 @@ export class LatencyHistory {
   }
 }
 
-/** One slot of several workers together. */
+/** Merges the counts of several workers for one slot, and computes the quantiles. */
 export function mergedSlot(slot: number, parts: readonly SlotCounts[]): LatencySlot {
   const totals = new Float64Array(bucketCount);
   let failed = 0;
@@ -97,7 +100,7 @@ export function mergedSlot(slot: number, parts: readonly SlotCounts[]): LatencyS
   return { slot, writes, failed, p50: quantile(totals, writes, 0.5), p99: quantile(totals, writes, 0.99) };
 }
 
-/** Milliseconds, with three digits; null without any writes. */
+/** Returns a quantile in milliseconds with three significant digits, or null if there were no writes. */
 function quantile(counts: Float64Array, total: number, share: number): number | null {
   if (total === 0) return null;
   const rank = share * total;

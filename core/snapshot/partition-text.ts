@@ -1,8 +1,9 @@
 /**
- * A partition as a short text: thousands of them are sent at once, and comparing two is comparing strings.
+ * Encodes the state of a partition as a short string. Thousands are sent at once, and changes can be detected
+ * by string comparison.
  *
- *   f12:0:0,1,3:     full, epoch 12, primary 0, voters 0 1 3, no learners
- *   U13:1:0,1,3:2    under-replicated and moving (a capital), learner 2
+ *   f12:0:0,1,3:     fully replicated, epoch 12, primary 0, voters 0 1 3, no learners
+ *   U13:1:0,1,3:2    under-replicated and moving (uppercase letter), learner 2
  */
 import type { PartitionSnapshot, PartitionState } from './cluster-snapshot.js';
 

@@ -1,6 +1,6 @@
 /**
- * How long until all is done, from how fast what is left has become less. Says nothing rather than guess: not
- * before something got done, nor while nothing does.
+ * Estimates the time remaining for a task from its recent rate of progress. There is no estimate before the
+ * first progress or while the task is stalled.
  */
 
 interface Sample {
@@ -8,7 +8,7 @@ interface Sample {
   left: number;
 }
 
-/** How far back the speed is measured. */
+/** Length of the window over which the rate is measured, in milliseconds. */
 const windowMs = 30_000;
 const settleMs = 1_500;
 const samplesMax = 64;
@@ -16,10 +16,13 @@ const samplesMax = 64;
 export class ProgressEstimate {
   private samples: Sample[] = [];
 
-  /** Milliseconds that are left, or null if that cannot be told. `now` is any clock that does not jump. */
+  /**
+   * Records that `left` units of work remain. Returns the estimated remaining time in milliseconds, or null
+   * if there is no estimate. `now` must come from a monotonic clock.
+   */
   remainingMs(now: number, left: number): number | null {
     const newest = this.samples.at(-1);
-    // More to do than before: another task, whose speed is not known yet.
+    // If the remaining work has grown, this is a new task whose rate is unknown.
     if (left === 0 || (newest !== undefined && left > newest.left)) this.samples = [];
     if (left === 0) return null;
     if (newest === undefined || now - newest.at >= windowMs / samplesMax || left !== newest.left) {

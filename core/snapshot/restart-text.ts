@@ -1,4 +1,4 @@
-/** "May a worker be restarted now?", in one sentence for all of them. */
+/** Summarizes in one sentence which workers can be restarted safely. */
 import type { WorkerId } from '../ring/ring-record.js';
 import type { RestartSnapshot } from './cluster-snapshot.js';
 

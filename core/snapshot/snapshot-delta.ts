@@ -1,7 +1,7 @@
 /**
- * What changed between two snapshots, and how a viewer that has the first one comes to the second:
- * `applied(before, changeBetween(before, after))` equals `after`. Slots and events are added at the end and
- * dropped at the front, never elsewhere.
+ * Computes and applies the difference between two cluster snapshots, such that `applied(before,
+ * changeBetween(before, after))` equals `after`. Latency slots and events may only be added at the end and
+ * dropped from the front.
  */
 import type {
   ClusterHead,
@@ -18,15 +18,15 @@ export interface SnapshotDelta {
   workers?: WorkerSnapshot[];
   ages?: (number | null)[];
   works?: WorkSnapshot[];
-  /** How many there are now, and those that differ, by number. */
+  /** The new partition count, and the changed partitions by number. */
   partitions?: { count: number; changed: Record<string, string> };
-  /** The first slot that is kept, and those that differ. */
+  /** The first retained slot, and the slots that changed. */
   latency?: { slotMs: number; slotsMax: number; first: number; changed: LatencySlot[] };
-  /** The first event that is kept, and those that are new. */
+  /** The ID of the first retained event, and the new events. */
   events?: { first: number; added: EventSnapshot[] };
 }
 
-/** Null if nothing but the time differs. */
+/** Returns the difference between two snapshots, or null if only their timestamps differ. */
 export function changeBetween(before: ClusterSnapshot, after: ClusterSnapshot): SnapshotDelta | null {
   const change: SnapshotDelta = { at: after.at };
   if (differs(before.head, after.head)) change.head = after.head;
@@ -42,7 +42,7 @@ export function changeBetween(before: ClusterSnapshot, after: ClusterSnapshot): 
   return Object.keys(change).length > 1 ? change : null;
 }
 
-/** The snapshot after the change; `before` stays as it is. */
+/** Returns the snapshot that results from applying `change`. `before` is not modified. */
 export function applied(before: ClusterSnapshot, change: SnapshotDelta): ClusterSnapshot {
   return {
     at: change.at,

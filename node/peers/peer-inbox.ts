@@ -1,6 +1,6 @@
 /**
- * One stream carries two conversations: replicas with each other, and coordinators that pass requests on.
- * This hands each message to the one it is for.
+ * Demultiplexes peer connections, each of which carries both replication messages and requests forwarded
+ * between coordinators.
  */
 import type { ControlRequest } from '../../core/protocol/control-message.js';
 import type { PeerRun } from '../../core/protocol/log-command.js';
@@ -8,7 +8,7 @@ import type { PeerMessage } from '../../core/protocol/peer-message.js';
 import type { WorkerId } from '../../core/ring/ring-record.js';
 import type { WorkerInbox } from '../ports.js';
 
-/** What the coordinator wants to know of peers. */
+/** The peer events that the coordinator receives. */
 export interface ForwardInbox {
   peerConnected(peer: WorkerId): void;
   peerDisconnected(peer: WorkerId): void;
@@ -35,7 +35,10 @@ export class SharedInbox implements WorkerInbox {
   constructor(
     private readonly worker: WorkerInbox,
     private readonly forwards: ForwardInbox,
-    /** A controller wants something, or is to hear of something, with the next tick. */
+    /**
+     * Schedules the next tick promptly, because a controller has sent a request or must be notified of a
+     * change.
+     */
     private readonly wake: () => void,
   ) {}
 

@@ -1,6 +1,6 @@
 /**
- * Streams from controllers. There may be two for a while, when one takes over from another; each has an id of
- * its own.
+ * Manages the connections from controllers, by controller ID. Two controllers may be connected during a
+ * takeover.
  */
 import { controlRequestFrameCodec, workerReportCodec } from '../../core/protocol/control-message.js';
 import { decode, WireError } from '../../core/protocol/wire.js';
@@ -13,8 +13,9 @@ import type { Controllers, WorkerInbox } from '../ports.js';
 
 const controllersMax = 16;
 /**
- * One that has just begun has all to learn at once, and may say nothing for a while. A stream that ends then
- * delays what partitions wait for; one that stays for longer than its controller harms nobody.
+ * Multiplier of the idle timeout for controller connections. A controller that has just started must load all
+ * state and may be unresponsive for a while. Closing its connection would delay failovers, whereas keeping a
+ * dead one open is harmless.
  */
 const silenceFactor = 3;
 
@@ -36,7 +37,7 @@ export class TcpControllers implements Controllers {
     }
   }
 
-  /** Why a controller cannot have a stream; null if it can. */
+  /** Returns why a controller's connection must be rejected, or null if it is accepted. */
   judge(hello: Hello): Refusal | null {
     return this.streams.size >= controllersMax && !this.streams.has(hello.id) ? 'tooMany' : null;
   }

@@ -1,4 +1,7 @@
-/** The worker's peer port: hands each stream that passes the handshake to the peers or to the controllers. */
+/**
+ * Listens on the worker's peer port, and passes each connection that completes the handshake to `TcpPeers` or
+ * `TcpControllers`.
+ */
 import { StreamServer } from '../../platform/stream/stream-server.js';
 import type { Hello } from '../../core/protocol/peer-message.js';
 import type { StoreId, WorkerId } from '../../core/ring/ring-record.js';
@@ -29,7 +32,7 @@ export class TcpListener {
     });
   }
 
-  /** Resolves with the port; rejects if the address cannot be used. */
+  /** Starts listening. Resolves with the port, or rejects if the address cannot be bound. */
   listen(address: Address): Promise<number> {
     return this.server.listen(address);
   }

@@ -1,6 +1,7 @@
 /**
- * Streams to the other workers: one per pair, which the worker with the smaller id opens. A worker that
- * connects again, or its newer run, replaces the stream that is there; an older run is refused.
+ * Manages the connections to other workers. Each pair has one connection, opened by the worker with the
+ * smaller ID. A new connection from the same or a later boot replaces the existing one; one from an earlier
+ * boot is rejected.
  */
 import { largeBytesMin } from '../../core/limits.js';
 import { peerFrameCodec, peerMessageCodec } from '../../core/protocol/peer-codec.js';
@@ -23,8 +24,8 @@ interface PeerStream {
 }
 
 /**
- * What waits to be sent to a peer, of that what could not wait for long, beside it the values that clients
- * read, and how long the peer has been silent.
+ * The load on a peer connection: the bytes queued for sending, the urgent part of them, the bytes of large
+ * read responses in the low-priority queue, and the time since the last message from the peer.
  */
 export interface PeerLoad {
   queuedBytes: number;
@@ -34,7 +35,7 @@ export interface PeerLoad {
 }
 
 export interface TcpPeersOptions extends DialerOptions {
-  /** The newest run of a peer that this worker remembers. */
+  /** Returns the latest boot that this worker has recorded for a peer. */
   seen: (peer: WorkerId) => Hello['seen'];
 }
 
@@ -64,8 +65,8 @@ export class TcpPeers implements Peers {
   send(peer: WorkerId, message: PeerMessage): void {
     const stream = this.streams.get(peer)?.stream;
     try {
-      // New entries and leases wait neither for values that clients read nor for full copies, and copies not
-      // for those values.
+      // Log entries and leases have priority over snapshot chunks, which have priority over large read
+      // responses.
       const isCopy = message.type === 'copyChunk';
       const isRead =
         (message.type === 'readReply' && message.value.length >= largeBytesMin) ||
@@ -80,17 +81,20 @@ export class TcpPeers implements Peers {
     }
   }
 
-  /** Calls when it is time to send something large. Without a stream, or if it ends before, never. */
+  /**
+   * Calls `run` when the connection has capacity for a large message. It is never called if there is no
+   * connection, or if the connection closes first.
+   */
   whenRoom(peer: WorkerId, run: () => void): void {
     this.streams.get(peer)?.stream.whenRoom(run);
   }
 
-  /** What waits to be sent to a peer, and for how long it has been silent; null without a stream. */
+  /** Returns the load on a peer's connection, or null if the peer is not connected. */
   loadOf(peer: WorkerId): PeerLoad | null {
     return this.streams.get(peer)?.stream ?? null;
   }
 
-  /** The peer's process, while it is connected. */
+  /** Returns the process ID of a peer, or null if it is not connected. */
   pidOf(peer: WorkerId): number | null {
     return this.streams.get(peer)?.pid ?? null;
   }
@@ -100,7 +104,7 @@ export class TcpPeers implements Peers {
     return this.streams.get(peer)?.run.runId ?? '';
   }
 
-  /** Why a worker that opened a stream cannot have it; null if it can. */
+  /** Returns why an incoming connection from a worker must be rejected, or null if it is accepted. */
   judge(hello: Hello): Refusal | null {
     if (this.opensTo(hello.id)) return 'wrongDirection';
     const run = this.streams.get(hello.id)?.run;
@@ -108,7 +112,7 @@ export class TcpPeers implements Peers {
     return isOlder ? 'olderRun' : null;
   }
 
-  /** Takes a stream that was opened by a worker, or to it. */
+  /** Registers an incoming or outgoing connection after its handshake. */
   take(stream: FramedStream, hello: Hello, ended: (end: StreamEnd) => void): void {
     const { id, storeId, bootCount, runId } = hello;
     this.streams.get(id)?.stream.close('replaced', `by run ${runId}`);
@@ -120,12 +124,12 @@ export class TcpPeers implements Peers {
       closed: (end) => this.lost(peer, end, ended),
     };
     this.inbox().peerConnected(peer.run);
-    // What the other side remembers of this worker came with its Hello; the worker judges it like any other
+    // The handshake includes the peer's record of this worker's latest boot. Process it like a `remembered`
     // message.
     if (hello.seen !== null) this.inbox().peerMessages(id, [{ type: 'remembered', ...hello.seen }]);
   }
 
-  /** Closes all streams, with what is waiting in them sent. */
+  /** Flushes and closes all connections. */
   close(): void {
     for (const dialer of this.dialers.values()) dialer.stop();
     this.dialers.clear();

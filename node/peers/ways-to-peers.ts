@@ -1,4 +1,4 @@
-/** How a gateway reaches the other workers: over the streams to them. */
+/** Adapts `TcpPeers` to the transport options that the gateway uses to reach other workers. */
 import { isAble } from '../../core/protocol/run-id.js';
 import type { GatewayOptions } from '../coordinator/gateway.js';
 import type { TcpPeers } from './tcp-peers.js';

@@ -1,6 +1,6 @@
 /**
- * The program that reads keys out of a backup, for the command line and for workers: a process of its own,
- * which gives way to all other work. It alone reads the credentials of the target.
+ * Entry point of the child process that reads keys from a backup, for the CLI and for workers. It runs at low
+ * priority, and is the only part of a key restore that reads the target's credentials.
  */
 import { privateFolder } from '../../platform/private-folder.js';
 import type {
@@ -35,7 +35,7 @@ async function answerTo(message: ToKeyReader): Promise<FromKeyReader> {
 process.on('message', (message: ToKeyReader) => {
   void answerTo(message).then((answer) => process.send?.(answer));
 });
-// Ctrl-C means whoever has started this: it ends with that.
+// Ctrl-C is meant for the parent. This process exits when the parent disconnects.
 process.on('SIGINT', () => undefined);
-// Whoever writes the keys has all, or is gone.
+// The parent has received all keys or has exited.
 process.on('disconnect', () => process.exit(0));

@@ -1,7 +1,7 @@
 /**
- * Keys of a backup that controllers have ordered this worker to bring back. A child process reads them; they
- * are written by way of this worker, as those of a client are. Each order ends with the stream of its
- * controller: the next one goes on from what was told.
+ * Runs the key restores that controllers assign to this worker. A child process reads the keys from the
+ * backup, and this worker writes them like client writes. A restore stops when its controller disconnects,
+ * and the next controller resumes from the reported progress.
  */
 import path from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
@@ -28,10 +28,10 @@ export type KeyRows = Pick<KeyReader, 'begin' | 'next' | 'end'>;
 export interface KeyRestoreHostOptions {
   store: () => Store;
   limits: Limits;
-  /** For files of the backup while they are read. */
+  /** Directory for backup files while they are being read. */
   workFolder: string;
   report: (controller: string, report: KeyRestoreReport) => void;
-  /** A process of its own if it is not said. */
+  /** Creates the reader. Defaults to a child process. */
   startReader?: () => KeyRows;
 }
 
@@ -98,7 +98,7 @@ export class KeyRestoreHost implements KeyRestores {
         kept: samples.kept.map((name) => Buffer.from(name)),
       };
       if (!hosted.isWanted) return;
-      // Half of the time is left to clients.
+      // Pause for as long as the batch took, which leaves half of the time to clients.
       await pause(performance.now() - begunAt);
     }
   }
@@ -132,7 +132,11 @@ export class KeyRestoreHost implements KeyRestores {
   }
 }
 
-/** @throws Error if the cluster does not accept the row, for example because it exceeds a limit */
+/**
+ * Converts a restored key to an import row.
+ *
+ * @throws Error if the cluster does not accept the row, for example because it exceeds a limit.
+ */
 function importRowOf(row: ReturnedRow, limits: Limits): ImportRow {
   try {
     return parseImportRow(

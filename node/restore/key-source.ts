@@ -1,4 +1,4 @@
-/** The keys of a backup, some at a time, for those who write them into a store. */
+/** Reads the keys of a backup in batches, for restoring them into a running cluster. */
 import { Buffer } from 'node:buffer';
 import type { WantedInstant } from '../../core/backup/choose-backup.js';
 import type { Manifest } from '../../core/backup/manifest.js';
@@ -13,7 +13,10 @@ import { openTarget } from '../backup/open-target.js';
 import { StoreAt } from '../backup/store-at.js';
 import { returnedRows } from './returned-rows.js';
 
-/** So few that a worker, which unpacks them, has time for its clients. */
+/**
+ * Maximum number of rows per batch. Batches are small, so that decoding one does not delay a worker's
+ * clients.
+ */
 const rowsMax = 500;
 const lengthMax = 2 ** 18;
 
@@ -27,7 +30,12 @@ export class KeySource {
     private readonly wall: () => number,
   ) {}
 
-  /** `wall`: milliseconds since 1970. @throws DamagedBackup, TargetFailure, and Error with a sentence */
+  /**
+   * Selects and opens the recovery point of a task.
+   *
+   * @param wall - Returns the time in milliseconds since the Unix epoch.
+   * @throws `DamagedBackup`, `TargetFailure`, or an `Error` with a message for the user.
+   */
   static async open(task: KeyReaderTask, wall: () => number): Promise<KeySource> {
     const target = await openTarget(specOf(task.target));
     const catalog = await BackupCatalog.open(target);
@@ -49,7 +57,11 @@ export class KeySource {
     return { id, clusterId, instantMs, folder, hasLog, partitions: this.partitions.length };
   }
 
-  /** Yields the keys in batches, at least one per partition to report progress. @throws DamagedBackup */
+  /**
+   * Yields the keys in batches, at least one per partition to report progress.
+   *
+   * @throws `DamagedBackup` if the backup is corrupt.
+   */
   async *parts(): AsyncGenerator<KeyPart, void, undefined> {
     try {
       yield* this.readParts();
@@ -93,7 +105,7 @@ export class KeySource {
   }
 }
 
-/** @throws Error with a sentence */
+/** Parses a backup target. Throws an `Error` with a message for the user if it is invalid. */
 function specOf(target: KeyReaderTask['target']): TargetSpec {
   const spec = typeof target === 'string' ? parseTarget(target) : target;
   if (spec !== null) return spec;
@@ -116,7 +128,10 @@ function requestOf({
   };
 }
 
-/** Keys with one {tag} lie in one. */
+/**
+ * Returns the partitions that can contain keys with a prefix. A prefix with a hash tag maps to a single
+ * partition.
+ */
 function partitionsOf({ partitions, partitionCount }: Manifest, prefix: Uint8Array): number[] {
   const all = partitions.map(({ partition }) => partition);
   if (!hasTag(prefix)) return all;

@@ -1,6 +1,7 @@
 /**
- * The program that reads a backup for a worker, in a process of its own: it may take much memory and time,
- * and what goes wrong in it harms nobody. The worker tells it what to do, and hears what comes of it.
+ * Entry point of the child process that loads a backup into a new local store. It is a separate process
+ * because loading can take much memory and time, and a failure must not affect the worker. It receives one
+ * task and reports its progress over IPC.
  */
 import { rmSync } from 'node:fs';
 import path from 'node:path';
@@ -25,13 +26,14 @@ import { RestoredStore } from './restored-store.js';
 export interface LoaderTask {
   /** A `WantedRestore` as JSON. */
   wanted: string;
-  /** Null: the backup is only looked for. */
+  /** The partitions to load, or null to only select the backup. */
   order: RestoreOrder | null;
   dataDir: string;
   clusterId: string;
   limits: RememberedLimits;
 }
 
+/** A progress or result message from the loader to the worker. */
 export type LoaderWord =
   | { type: 'found'; found: FoundBackup }
   | { type: 'loaded'; count: number }
@@ -39,7 +41,7 @@ export type LoaderWord =
   /** `isPermanent`: retrying the same request cannot succeed. */
   | { type: 'failed'; reason: string; isPermanent: boolean };
 
-/** Resolves when it has been sent. */
+/** Sends a message to the parent. Resolves when it has been sent. */
 function tell(word: LoaderWord): Promise<void> {
   return new Promise((sent) => process.send?.(word, () => sent()));
 }
@@ -62,7 +64,7 @@ async function load(target: Target, order: RestoreOrder, task: LoaderTask): Prom
   const { wanted: text, dataDir, clusterId, limits } = task;
   const store = new RestoredStore(dataDir);
   const files = path.join(store.folder, 'files');
-  // One that was killed has left there what it was reading.
+  // Remove temporary files left by a loader that was killed.
   rmSync(files, { recursive: true, force: true });
   const { partitions } = order;
   const options = { partitions, rememberMs: limits.idempotencyMs };
@@ -123,7 +125,7 @@ function foundBackup(
 }
 
 let isOver = false;
-// Whoever started it is gone, and another one will.
+// The parent has exited. Its replacement will start a new loader.
 process.on('disconnect', () => process.exit(isOver ? 0 : 1));
 process.once('message', (task) => {
   void run(task as LoaderTask)

@@ -1,6 +1,7 @@
 /**
- * Makes a worker's store from its part of a backup: the two files as they are after a full copy of every
- * partition. So a start has nothing new to understand, and what was cut short goes on where it was.
+ * Builds a worker's local store from its part of a backup. The log and table files end up in the same state
+ * as after a snapshot transfer of each partition. Startup therefore needs no special handling, and an
+ * interrupted restore can resume.
  */
 import { statSync } from 'node:fs';
 import path from 'node:path';
@@ -16,7 +17,7 @@ import { TableFile } from '../storage/table/table-file.js';
 import { replyChecksum, rowChecksum } from '../storage/table/table-row.js';
 import type { CopyRecord, StoredReply, StoredRow } from '../storage/table/table-row.js';
 
-/** As a backup has it; `node/backup/backup-reader.ts`. */
+/** The content of one partition in a backup. See `node/backup/backup-reader.ts`. */
 export interface RestoredPartition {
   readonly partition: number;
   readonly seq: number;
@@ -29,20 +30,24 @@ export interface RestoredPartition {
 export interface StoreToMake {
   folder: string;
   clusterId: string;
-  /** Random; used if the files are new. */
+  /** A random local store ID, used if the files do not exist yet. */
   newStoreId: string;
   limits: RememberedLimits;
   order: Pick<RestoreOrder, 'epoch' | 'partitions'>;
 }
 
-/** In memory at a time, and written in one go. */
+/** Amount of data that is buffered and written in one transaction. */
 const chunkBytes = 1024 * 1024;
-/** About what each takes besides its content. */
+/** Approximate size of a record excluding its content, in bytes. */
 const recordBytes = 200;
-/** Those of later full copies are far above it. */
+/** Snapshot number of the restored data. Later snapshot transfers use much higher numbers. */
 const copyNumber = 1;
 
-/** Answers the id of the store. @throws StorageFailure */
+/**
+ * Creates the local store in `folder`, or resumes creating it, and returns its ID.
+ *
+ * @throws `StorageFailure` if the data cannot be stored.
+ */
 export async function makeStore(
   { folder, clusterId, newStoreId, limits, order }: StoreToMake,
   read: (partition: number) => Promise<RestoredPartition>,
@@ -73,7 +78,10 @@ export async function makeStore(
   return storeId;
 }
 
-/** Without room, or while somebody reads, a part stays in files beside them, which are not taken. */
+/**
+ * Throws if a WAL file is not empty, which happens if the disk is full or a reader is active. Data left in it
+ * would be lost, because only the main files are used.
+ */
 function refuseHalfFiles(folder: string): void {
   const names = ['table.db-wal', 'log.db-wal'];
   const left = names.find(
@@ -88,7 +96,7 @@ function isLoaded(log: LogFile, table: TableFile, partition: number, epoch: numb
   return isInstalled && log.replica(partition)?.syncedEpoch === epoch;
 }
 
-/** The table first, then the log that follows it, as with any copy. */
+/** Loads one partition like a snapshot: stages the rows, switches the log to them, and installs them. */
 function load(log: LogFile, table: TableFile, source: RestoredPartition, epoch: number): void {
   const { partition, seq } = source;
   let chunk = 0;
@@ -110,7 +118,7 @@ function load(log: LogFile, table: TableFile, source: RestoredPartition, epoch: 
   }
   stage(true);
   const copy = { number: copyNumber, atSeq: seq };
-  // All of it has the versions of this epoch.
+  // All restored versions are in this epoch.
   const epochStarts = [{ epoch, firstSeq: 1 }];
   const entries: Entry[] = [];
   const command: LogCommand = { type: 'sync', partition, epoch, cutTo: seq, epochStarts, entries, copy };
@@ -132,7 +140,7 @@ function* recordsOf(source: RestoredPartition, epoch: number): Generator<CopyRec
   }
   for (const { result, ...reply } of source.replies())
     yield replyRecord(partition, { ...reply, epoch }, result);
-  // It tells the log time alone.
+  // This placeholder record carries only the log time.
   const none = { idempotencyKey: '', kind: 'delete', created: false, digest: 0 } as const;
   yield replyRecord(partition, { ...none, epoch: 0, seq, logTime, checksum: 0 }, undefined);
 }

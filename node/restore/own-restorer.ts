@@ -1,4 +1,7 @@
-/** What restores for the worker of this process, and ends the process where another store is to be taken. */
+/**
+ * Creates the restorer for this process's worker. It exits the process when the worker must restart on
+ * another local store.
+ */
 import { againExitCode, describeFailure } from '../../platform/program.js';
 import type { Logger } from '../../platform/logger.js';
 import type { Clock } from '../ports.js';
@@ -6,7 +9,7 @@ import type { WorkerConfiguration } from '../config.js';
 import type { Store } from '../storage/open-store.js';
 import { StoreRestorer } from './store-restorer.js';
 
-/** `end`: the worker does nothing more. */
+/** Returns a `StoreRestorer`. `end` is called to stop the worker before the process exits. */
 export function restorerOf(
   { id: worker, clusterId, dataDir, limits }: WorkerConfiguration,
   { clock, store, logger, end }: { clock: Clock; store: Store; logger: Logger; end: () => void },

@@ -1,10 +1,10 @@
 /**
- * How a backup or learner comes in sync with a new leader: it promises the leader's epoch durably, reports
- * its log, gathers what the leader sends, and takes all of it over in one command of the log. Nothing that it
- * gathers counts before that.
+ * Follower side of log reconciliation. A follower or learner durably promises the new leader's epoch, reports
+ * its log, buffers the entries that the leader sends, and installs them atomically with one log command.
+ * Buffered entries have no effect until then.
  *
- *   leader of a higher epoch speaks -> promise durable -> report -> parts of the log -----------> synced
- *                                                            \-> copy offered -> staged -> report -^
+ *   message from a higher epoch -> promise durable -> report -> log segments -----------------> synced
+ *                                                           \-> snapshot offer -> staged -> report -^
  */
 import type { Limits } from '../../limits.js';
 import type { Entry } from '../../protocol/entry.js';
@@ -23,9 +23,11 @@ import type { SyncCommand } from '../state/partition-log.js';
 import { bytesUpTo, releaseApplied } from '../state/replica.js';
 
 const resyncEveryMs = 2_000;
-/** After a copy that found no room, for each partition. */
+/** How long a partition ignores snapshot offers after a transfer ran out of disk space, in milliseconds. */
 const fullRestMs = 5_000;
-/** Half as long as a leader keeps a copy open that nobody asks for. */
+/**
+ * Maximum pause between snapshot chunks, in milliseconds: half of the leader's idle timeout for a transfer.
+ */
 const restMsMax = 5_000;
 
 function newReceiver(epoch: number, leader: WorkerId, now: number, copy: ReceivedCopy | null): Receiver {
@@ -33,32 +35,35 @@ function newReceiver(epoch: number, leader: WorkerId, now: number, copy: Receive
   return { epoch, leader, reported: false, progressAt: now, cutTo: 0, gathered, gatheredBytes: 0, copy };
 }
 
-/** A copy that comes no further for this long is given up. */
+/** Returns the time without progress after which a snapshot transfer is aborted, in milliseconds. */
 function copyTimeoutMs(limits: Limits): number {
   return 20 * limits.syncProgressMs;
 }
 
 /**
- * Before the next chunk is asked for. A large value would take longer than either side waits where few bytes
- * are allowed in a second: it comes faster than that, since the copy would begin anew again and again.
+ * Returns the pause before the next chunk is requested, in milliseconds. The pause is capped, even if that
+ * exceeds the rate limit: otherwise a large value at a low rate would hit a timeout on either side, and the
+ * transfer would restart indefinitely.
  */
 function restMs(bytes: number, limits: Limits): number {
   const paceMs = (bytes * 1_000) / limits.copyBytesPerSecondMax;
   return Math.min(paceMs, restMsMax, copyTimeoutMs(limits) / 2);
 }
 
+/** Brings a replica in sync with its leader, from log entries or from a snapshot. */
 export class CatchUp {
   constructor(
     private readonly context: Context,
     private readonly applier: Applier,
   ) {}
 
-  /** A leader of a newer epoch than the log's spoke: its log has to be taken over. */
+  /** Starts reconciling the log after a message from a leader whose epoch is above the log's synced epoch. */
   leaderSpoke(replica: Replica, epoch: number, leader: WorkerId): void {
     const { now, limits } = this.context;
     const known = replica.receiver;
     const same = known?.epoch === epoch && known.leader === leader;
-    // A chunk of a copy may wait behind a checkpoint on either disk, and who gives up begins the copy anew.
+    // Allow more time during a snapshot transfer: a chunk may wait for a checkpoint on either disk, and a
+    // timeout restarts the transfer.
     const timeoutMs = (known?.copy ?? null) === null ? limits.syncProgressMs : copyTimeoutMs(limits);
     if (same && known.reported && now - known.progressAt < timeoutMs) return;
     if (replica.tableBusy || replica.deleting) return;
@@ -67,7 +72,7 @@ export class CatchUp {
     if (replica.durablePromise >= epoch || !holds('promise-first')) this.promised(replica);
   }
 
-  /** The table is corrupt: the leader is asked for a copy of its own, though the log is in sync. */
+  /** Requests a snapshot from the leader to replace a corrupt table, although the log is in sync. */
   wantResync(replica: Replica, epoch: number, leader: WorkerId): void {
     const known = replica.receiver;
     const timeoutMs = (known?.copy ?? null) === null ? resyncEveryMs : copyTimeoutMs(this.context.limits);
@@ -78,7 +83,7 @@ export class CatchUp {
     this.sendReport(replica, replica.receiver);
   }
 
-  /** To be called when a promise is durable: the log may be reported then. */
+  /** Reports the log to the leader. Call this when a promise has become durable. */
   promised(replica: Replica): void {
     const { receiver } = replica;
     if (receiver === null || receiver.reported) return;
@@ -99,14 +104,18 @@ export class CatchUp {
       epochStarts: durable.epochStarts.slice(-epochStartsMax),
       baseSeq: durable.baseSeq,
       lastSeq: durable.lastSeq,
-      // A replica that was emptied may have rows left, which only a copy replaces: it must not look empty.
+      // A replica whose log was discarded may still have rows, which only a snapshot replaces. It must not
+      // appear empty.
       appliedSeq: replica.lostLog ? Math.max(1, replica.log.applyingSeq) : replica.log.applyingSeq,
       wantsCopy: replica.corrupt && durable.syncedEpoch === receiver.epoch,
       staged: staged === null ? null : { number: staged.number, atSeq: staged.atSeq },
     });
   }
 
-  /** The leader says how much of this log it has, before a copy takes the log's place. */
+  /**
+   * Handles the leader's report of how much of this log it shares, sent before a snapshot replaces the log.
+   * Stops the sync if it would lose committed entries.
+   */
   shared(from: WorkerId, message: PeerMessageOf<'shared'>): void {
     const found = this.receiverFor(from, message);
     if (found === null || found.replica.log.syncedEpoch === message.epoch) return;
@@ -114,7 +123,7 @@ export class CatchUp {
     if (this.context.standing.wouldLose(replica, message.throughSeq)) replica.receiver = null;
   }
 
-  /** The receiver this message is for, or null if it is of another time. */
+  /** Returns the sync in progress that a message belongs to, or null if the message is stale. */
   private receiverFor(
     from: WorkerId,
     message: { partition: number; epoch: number },
@@ -144,7 +153,8 @@ export class CatchUp {
     receiver.gatheredBytes += bytes;
     this.context.measured.catchUpBytesReceived += bytes;
     receiver.gathered.push(...entries);
-    // A leader may have as much in memory that its table has not taken, so as much has to be accepted.
+    // The leader may hold up to `applyLagBytesMax` of unapplied entries in memory, so at least that much must
+    // be accepted.
     const { syncBytesMax, applyLagBytesMax } = this.context.limits;
     if (receiver.gatheredBytes > 2 * Math.max(syncBytesMax, applyLagBytesMax)) {
       replica.receiver = null;
@@ -165,14 +175,15 @@ export class CatchUp {
   }
 
   /**
-   * A copy within the epoch that the log is in sync with replaces the table alone: the own log follows it,
-   * and nothing is cut. Null if memory does not reach back to the copy, which is too old then.
+   * Returns the entries that follow a snapshot received within the synced epoch. Such a snapshot replaces
+   * only the table; the local log is not truncated. Returns null if the snapshot is too old, that is, if the
+   * entries after it are no longer in memory.
    */
   private ownLogAfter(replica: Replica, copy: ReceivedCopy, gathered: Entry[]): Entry[] | null {
     return copy.atSeq >= replica.log.lastSeq ? gathered : replica.log.slice(copy.atSeq);
   }
 
-  /** Takes over what was gathered: one command makes the log equal to the leader's. */
+  /** Installs the buffered entries. A single log command makes the log match the leader's. */
   private switchTo(
     replica: Replica,
     receiver: Receiver,
@@ -258,7 +269,8 @@ export class CatchUp {
     const found = this.receiverFor(from, message) ?? this.receiverWithin(from, message);
     if (found === null) return;
     const { replica, receiver } = found;
-    // With little room the table decides: the partition may have become smaller than what is here.
+    // If space is merely low, staging decides whether the snapshot fits: it may be smaller than the local
+    // replica.
     const isDiskFull = this.context.diskPressure.isFull || this.context.now < replica.copyRestUntil;
     if (receiver.copy?.number === message.number || isDiskFull) return;
     receiver.copy = {
@@ -275,7 +287,10 @@ export class CatchUp {
     this.pull(replica, receiver, receiver.copy);
   }
 
-  /** A backup of this very epoch is so far behind that the leader's log has cut what it needs next. */
+  /**
+   * Starts a sync within the synced epoch, for a follower that lags so far that the leader has compacted the
+   * entries it needs next. Returns null if the replica is in another epoch or busy.
+   */
   private receiverWithin(
     from: WorkerId,
     message: { partition: number; epoch: number },
@@ -343,7 +358,10 @@ export class CatchUp {
     }
   }
 
-  /** The copy finds no room. To ask for a chunk that does not follow makes the leader end it at once. */
+  /**
+   * Declines a snapshot for lack of disk space. Requesting an out-of-sequence chunk makes the leader abort
+   * the transfer immediately.
+   */
   private declineCopy(replica: Replica, receiver: Receiver, copy: ReceivedCopy): void {
     replica.copyRestUntil = this.context.now + fullRestMs;
     this.pull(replica, receiver, { ...copy, nextChunk: copy.nextChunk + 2 });
@@ -357,8 +375,8 @@ export class CatchUp {
   }
 
   /**
-   * The stream to its leader broke, what was on its way is lost: it reports anew as soon as the leader
-   * speaks.
+   * Handles a closed peer connection. If the peer is the leader, messages in flight are lost, so the replica
+   * reports its log again after the leader's next message.
    */
   disconnected(replica: Replica, peer: WorkerId): void {
     if (replica.receiver?.leader !== peer) return;
@@ -370,7 +388,7 @@ export class CatchUp {
     const { receiver } = replica;
     const copy = receiver?.copy ?? null;
     if (receiver === null) return;
-    // A receiver keeps entries in memory that its copy will need, but not for ever.
+    // An active sync pins the in-memory entries that its snapshot will need, so drop it when it is idle.
     const idle = this.context.now - receiver.progressAt >= copyTimeoutMs(this.context.limits);
     if (idle && copy?.staging !== true) {
       replica.receiver = null;

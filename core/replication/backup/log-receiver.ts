@@ -1,6 +1,7 @@
 /**
- * A backup or learner takes entries from the leader that it is in sync with, grants it leases, and turns to
- * the leader of a higher epoch. The leader is whoever speaks in an epoch that is not below the promise.
+ * Follower side of log replication. A follower or learner appends entries from the leader it is in sync with,
+ * grants it read leases, and switches to the leader of a higher epoch. Any sender whose epoch is not below
+ * the replica's promise is treated as the leader.
  */
 import { assert } from '../../assert.js';
 import type { Entry } from '../../protocol/entry.js';
@@ -16,6 +17,7 @@ import { gotNewest } from '../state/log-time.js';
 import type { Replica } from '../state/replica.js';
 import { bytesUpTo, caughtUp, grant, heardCommit } from '../state/replica.js';
 
+/** Handles `append` messages, promises and read lease grants on a follower or learner. */
 export class LogReceiver {
   constructor(
     private readonly context: Context,
@@ -51,7 +53,9 @@ export class LogReceiver {
     this.take(from, message, replica);
   }
 
-  /** The promise holds in memory from now on, and is told once it is durable. */
+  /**
+   * Promises an epoch. The promise is enforced in memory immediately, but reported only once it is durable.
+   */
   promise(replica: Replica, epoch: number): void {
     assert(epoch > replica.promisedEpoch, 'a promise only grows', { epoch, promised: replica.promisedEpoch });
     replica.promisedEpoch = epoch;
@@ -76,25 +80,24 @@ export class LogReceiver {
     );
   }
 
-  /**
-   * A promise that a full disk refused holds in memory alone: it is handed to the log again until there is
-   * room.
-   */
+  /** Retries persisting a promise that exists only in memory because the disk was full. */
   tick(replica: Replica): void {
     if (replica.promisedEpoch <= replica.durablePromise || replica.writesInFlight > 0) return;
     if (!replica.stalled && !replica.deleting) this.persistPromise(replica);
   }
 
-  /** Takes what follows the own log, in the epoch it is synced in. */
+  /** Appends the entries that extend the local log. The message must be from the replica's synced epoch. */
   private take(from: WorkerId, message: PeerMessageOf<'append'>, replica: Replica): void {
     replica.allSeq = Math.max(replica.allSeq, message.allSeq);
-    // While the sync in this epoch may fail, the log may go back to one that differs from what is committed.
+    // Until this epoch's sync is durable it can still fail, and the log would revert to one that diverges
+    // from the committed entries. Ignore the commit position until then.
     if (replica.log.durable.syncedEpoch === message.epoch) this.learnCommit(replica, message);
     if (message.previousSeq > replica.log.lastSeq) {
       if (holds('contiguous-prefix')) return this.refuse(from, message, replica, 'gap');
       return this.acknowledge(from, message, replica, message.previousSeq + message.entries.length);
     }
-    // Entries without room are sent again later. Leases go on: the leader still has to answer reads.
+    // Entries rejected for lack of capacity are resent later. Leases are still granted, so that the leader
+    // can serve reads.
     const takesNone = this.context.lagging || this.context.diskPressure.isFull;
     if (takesNone && message.entries.length > 0) this.refuse(from, message, replica, 'busy');
     const entries = takesNone ? [] : this.newEntries(replica, message);
@@ -125,7 +128,10 @@ export class LogReceiver {
     if (!holds('ack-after-durable')) this.acknowledge(from, message, replica, replica.log.lastSeq);
   }
 
-  /** The entries beyond the own log, checked; null if they do not parse or do not follow each other. */
+  /**
+   * Parses and validates the entries beyond the end of the local log. Returns null if an entry is malformed,
+   * out of sequence, or from a later epoch than the message.
+   */
   private newEntries(replica: Replica, message: PeerMessageOf<'append'>): Entry[] | null {
     const entries: Entry[] = [];
     let seq = message.previousSeq;
@@ -157,11 +163,11 @@ export class LogReceiver {
       replica.log.markCommitted(commitSeq);
       this.applier.wake(replica);
     }
-    // An attempt that is not active yet does not know all that is committed, and asks for no lease.
+    // A leader that is not active yet may not know the full commit position. Such a leader requests no lease.
     if (wantsLease) heardCommit(replica, this.context.now);
   }
 
-  /** A request without entries waits for nothing: it is answered with what is durable now. */
+  /** Acknowledges a message without new entries immediately, with the current durable position. */
   private acknowledgeInOrder(from: WorkerId, message: PeerMessageOf<'append'>, replica: Replica): void {
     if (replica.log.durable.syncedEpoch !== message.epoch) return;
     this.acknowledge(from, message, replica, replica.log.durable.lastSeq);
@@ -218,7 +224,7 @@ export class LogReceiver {
     });
   }
 
-  /** The leader says that this store acknowledged more than it holds. */
+  /** Handles the leader's report that this replica has lost entries that it acknowledged. */
   lostEntries(message: PeerMessageOf<'lostEntries'>): void {
     const replica = this.context.replicas.get(message.partition);
     if (replica?.log.syncedEpoch !== message.epoch) return;

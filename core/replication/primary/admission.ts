@@ -1,6 +1,6 @@
 /**
- * Which requests a primary admits: those of partitions that it serves, and writes that disks, table and
- * memory have room for.
+ * Admission control on the primary. Requests are admitted only for partitions that it serves, and writes only
+ * while the disks, the table and memory have capacity.
  */
 import { largeBytesMin } from '../../limits.js';
 import type { WriteOperation, WriteOutcome } from '../../protocol/operation.js';
@@ -11,10 +11,12 @@ import type { Replica } from '../state/replica.js';
 import type { Applier } from '../table/applier.js';
 import { isServing } from './read-lease.js';
 
+/** Builds the outcome of a request that was definitely not applied. */
 export function notApplied(reason: Extract<WriteOutcome, { type: 'notApplied' }>['reason'], detail: string) {
   return { type: 'notApplied', reason, detail } as const;
 }
 
+/** Returns why this worker cannot serve the partition in `epoch`, or null if it can. */
 export function refusalToServe(replica: Replica | undefined, epoch: number) {
   const leader = replica?.leader ?? null;
   if (replica === undefined || leader === null || !isServing(replica)) {
@@ -25,7 +27,7 @@ export function refusalToServe(replica: Replica | undefined, epoch: number) {
   return null;
 }
 
-/** Why this primary cannot take a write now; null if it can. */
+/** Returns why this primary cannot accept a write now, or null if it can. */
 export function refusalOfWrite(
   context: Context,
   applier: Applier,
@@ -53,7 +55,10 @@ export function refusalOfWrite(
   return null;
 }
 
-/** They make room, or keep and end what ends by itself: a lock has to, whatever the disk has left. */
+/**
+ * Operations accepted on a full disk: those that free space, or that renew or expire a TTL. Locks must keep
+ * working regardless of free space.
+ */
 const takenWhenFull: ReadonlySet<TransactionOperation['type']> = new Set([
   ...(['delete', 'end', 'endTied', 'close', 'expire', 'left'] as const),
 ]);

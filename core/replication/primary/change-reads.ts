@@ -1,6 +1,6 @@
 /**
- * Reads of a partition's log by those who watch it, or look back. What is committed is told alone; where
- * somebody has to know that this is all there is, it is confirmed as a read is.
+ * Reads a partition's log for watches and version history. Only committed entries are returned. A request for
+ * the current end of the log is confirmed in the same way as a linearizable read.
  */
 import { logStart } from '../../protocol/changes.js';
 import type { ChangesOutcome, ChangesRead } from '../../protocol/changes.js';
@@ -20,7 +20,9 @@ import type { Reads } from './reads.js';
 
 type KnownEpochs = Pick<PartitionLog, 'epochStarts' | 'durable' | 'lastSeq'>;
 
-/** From the disk at once. Copies for other replicas are read there as well, and go first. */
+/**
+ * Maximum number of concurrent log reads from disk. Replica catch-up also reads from there and has priority.
+ */
 const diskReadsMax = 32;
 
 const tooMany = notApplied('overloaded', 'too many read the history');
@@ -28,6 +30,7 @@ const tooMany = notApplied('overloaded', 'too many read the history');
 export type ChangesDone = (outcome: ChangesOutcome) => void;
 export type PastDone = (outcome: PastOutcome) => void;
 
+/** Serves reads of committed log entries. */
 export class ChangeReads {
   private diskReads = 0;
 
@@ -46,7 +49,8 @@ export class ChangeReads {
     const inMemory = log.slice(after.seq, committedSeq);
     if (inMemory !== null) return this.tell(after, inMemory, read, done);
     const isRead = this.readDisk(replica, after.seq + 1, read.bytesMax, (entries) => {
-      // Cut off meanwhile, or behind what is committed: some may have been read that are not.
+      // The log may have been compacted in the meantime. The read may also include uncommitted entries, which
+      // are filtered out.
       if (entries[0]?.seq !== after.seq + 1) return this.answer(done, { type: 'gone' });
       const committed = entries.filter(({ seq }) => seq <= committedSeq);
       this.tell(after, committed, read, done);
@@ -71,7 +75,9 @@ export class ChangeReads {
     leader.readAt = readAt;
   }
 
-  /** Any replica answers: what is committed never changes. */
+  /**
+   * Reads a range of committed entries. Any replica can serve this, because committed entries never change.
+   */
   readPast(replica: Replica, { fromSeq, throughSeq, bytesMax }: PastRead, done: PastDone): void {
     const { log } = replica;
     const answer = (outcome: PastOutcome) => this.context.answer(() => done(outcome));
@@ -91,7 +97,7 @@ export class ChangeReads {
     if (!isRead) answer(tooMany);
   }
 
-  /** False if too many are read already. */
+  /** Starts a log read from disk. Returns false if too many reads are in progress. */
   private readDisk(
     { partition }: Replica,
     fromSeq: number,
@@ -125,8 +131,8 @@ function positionAt({ log }: Replica, seq: number): Version {
 }
 
 /**
- * Whether this log holds what follows a position, and that position itself as it was: after a restore, or a
- * loss that was accepted, another epoch has written there.
+ * Returns whether the log can be read from a position: the entries after it are retained, and the position is
+ * still in the same epoch. After a restore or an unsafe recovery, another epoch may have reused it.
  */
 export function reachesBackTo(log: KnownEpochs, { epoch, seq }: Version): boolean {
   if (seq < log.durable.baseSeq || seq > log.lastSeq) return false;

@@ -1,27 +1,31 @@
 /**
- * The wall clock beside the monotonic one: where the two part by more than drift explains, one of them is
- * wrong, and what was granted by time cannot be relied on.
+ * Detects clock anomalies that make read leases unsafe. If the wall clock and the monotonic clock diverge by
+ * more than drift explains, one of them is wrong, and all read leases are dropped.
  *
- * A machine that is suspended for a moment keeps its leases for so much longer than they were granted. What a
- * holder takes off for drift has to cover that too, so leases go long before anybody would speak of a jump: a
- * wall clock that is set right little by little costs a confirmation of the next reads now and then.
+ * When a host is suspended, its leases outlive their grants by the length of the pause. The lease margin must
+ * cover this as well as drift, so leases are dropped at a much smaller divergence than is counted as a clock
+ * jump. The cost is that a slewing wall clock occasionally forces a quorum round for the next reads.
  *
- * Where both clocks stood still, those of other workers may tell.
+ * If both local clocks were paused, the timestamps of other workers can reveal the pause.
  */
 import { holds } from '../../rules.js';
 import type { Context, Instant } from '../state/context.js';
 import type { PeerClock } from './peer-clocks.js';
 import { dropLeases } from './read-lease.js';
 
+/** Drops read leases when the local clocks diverge from each other or fall behind a peer's clock. */
 export class ClockComparison {
-  /** Between the clocks, when leases were dropped last. */
+  /**
+   * Offset of the wall clock from the monotonic clock when leases were last dropped. Null before the first
+   * step.
+   */
   private gapMs: number | null = null;
-  /** The same when a jump was counted last. */
+  /** The offset when a clock jump was last counted. */
   private countedGapMs = 0;
 
   constructor(private readonly context: Context) {}
 
-  /** At the beginning of each step. */
+  /** Compares the two clocks. Called at the start of each step. */
   compare(at: Instant): void {
     const { leaseMs, leaseMarginMs } = this.context.limits;
     const gap = at.wall - at.now;
@@ -38,7 +42,7 @@ export class ClockComparison {
     this.context.measured.clockJumps += 1;
   }
 
-  /** Another worker's message was sent at this time of its own clock. */
+  /** Checks for a local pause, given the send time of a peer's message on that peer's clock. */
   heard(clock: PeerClock, sentAt: number): void {
     const { now, limits } = this.context;
     const behindMs = clock.heard(sentAt, now);

@@ -1,22 +1,32 @@
 /**
- * The leader's side of a full copy: one consistent read of the table at some position, pulled chunk by chunk
- * by the receiver; the log after it follows as a sync. While it lasts, the log from that position on is kept.
+ * Leader side of a snapshot transfer. The snapshot is a consistent read of the table at one log position,
+ * which the receiver pulls chunk by chunk. The entries after that position follow as a sync, and are retained
+ * for the duration of the transfer.
  */
 import type { PeerMessageOf } from '../../protocol/peer-message.js';
 import type { Context } from '../state/context.js';
 import type { Leader, Progress, SentCopy } from '../state/leader.js';
 import type { Replica } from '../state/replica.js';
 
-/** Small against a peer’s queue, which holds one chunk of each copy under way. */
+/**
+ * Target chunk size. It is small relative to a peer's send queue, which holds one chunk per active transfer.
+ */
 const chunkBytes = 256 * 1024;
 const idleMs = 10_000;
-/** A chunk that is asked for more often is one that the receiver cannot use: another view may do better. */
+/**
+ * Maximum number of resends of one chunk. Beyond that, the receiver evidently cannot use it, and a new
+ * snapshot may succeed.
+ */
 const resendsMax = 3;
 
+/** Offers snapshots to replicas and serves their chunk requests. */
 export class CopySender {
   constructor(private readonly context: Context) {}
 
-  /** `tableOnly`: for a follower that is in sync and only wants its table replaced. */
+  /**
+   * Offers a snapshot to a replica. Set `tableOnly` for a follower whose log is in sync and that only needs
+   * its table replaced.
+   */
   offer(replica: Replica, leader: Leader, progress: Progress, tableOnly = false): void {
     if (progress.copy !== null) {
       if (progress.copy.handle >= 0) this.sendOffer(replica, leader, progress, progress.copy);
@@ -70,8 +80,8 @@ export class CopySender {
     if (copy === null || copy.handle < 0 || copy.number !== message.number || !(next || again)) {
       if (copy?.reading === true && copy.number === message.number) return;
       const { partition, epoch, number } = message;
-      // The receiver has begun anew or lost a chunk: a copy that nobody can go on with must not block the
-      // next.
+      // The receiver has restarted the transfer or lost a chunk. Abort the transfer so that it does not block
+      // the next one.
       if (copy?.number === number) this.end(progress);
       return this.context.send(progress.id, { type: 'copyEnd', partition, epoch, number });
     }

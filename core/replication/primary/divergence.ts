@@ -1,10 +1,11 @@
 /**
- * Where two logs part (KIP-101 with KIP-279): at the end of the newest epoch that both have, the lower of the
- * two ends.
+ * Finds the point at which two logs diverge (Kafka KIP-101 and KIP-279): take the latest epoch that both logs
+ * contain, and use the lower of its two end positions.
  */
 import type { EpochStart } from '../../protocol/log-command.js';
 import { holds } from '../../rules.js';
 
+/** The epoch boundaries and length of a log. */
 export interface LogShape {
   epochStarts: readonly EpochStart[];
   lastSeq: number;
@@ -15,7 +16,7 @@ function endOf(log: LogShape, index: number): number {
   return next === undefined ? log.lastSeq : next.firstSeq - 1;
 }
 
-/** The last position that both logs share, or null if they have no epoch in common. */
+/** Returns the last position that both logs share, or null if they have no epoch in common. */
 export function divergence(leader: LogShape, receiver: LogShape): number | null {
   for (let mine = leader.epochStarts.length - 1; mine >= 0; mine -= 1) {
     const epoch = leader.epochStarts[mine]?.epoch;

@@ -1,4 +1,4 @@
-/** What a transaction does to the deadlines of keys: sets, keeps, or meets them. */
+/** Computes the changes with which a transaction sets, preserves or enforces the expiry time of a key. */
 import type { EntryChange } from '../../protocol/entry-changes.js';
 import { deadlineKey, dueKey, formatDeadline, parseDeadline } from '../../protocol/expiry.js';
 import type { Deadline } from '../../protocol/expiry.js';
@@ -9,7 +9,7 @@ type Change = Omit<EntryChange, 'version'>;
 
 const noValue = new Uint8Array(0);
 
-/** By the clock of the partition's log, and the version that the transaction will have. */
+/** The log time at which a transaction is evaluated, and the version that it will have. */
 export interface Moment {
   logTime: number;
   version: Version;
@@ -19,6 +19,7 @@ function put(key: Uint8Array, value: Uint8Array, created: boolean): Change {
   return { kind: 'put', created, key, contentType: '', value };
 }
 
+/** Returns a change that deletes `key`. */
 export function remove(key: Uint8Array): Change {
   return { kind: 'delete', created: false, key, contentType: '', value: noValue };
 }
@@ -37,7 +38,10 @@ export function replaceDeadline(key: Uint8Array, before: Deadline | null, next: 
   return hadTime ? [own, remove(dueKey(before.at, key)), due] : [own, due];
 }
 
-/** The value in this version ends after `ttlMs`. */
+/**
+ * Returns the changes that make `version` of a key expire after `ttlMs`. `hidden` is its current expiry
+ * record.
+ */
 export function expireAfter(
   key: Uint8Array,
   ttlMs: number,
@@ -46,12 +50,12 @@ export function expireAfter(
   { logTime }: Moment,
 ): Change[] {
   const before = hidden === null ? null : parseDeadline(hidden.value);
-  // A renewal that comes late takes no time away from a later one.
+  // A delayed renewal must not shorten the TTL that a later renewal has set.
   const least = before !== null && isSameVersion(before.version, version) ? before.at : 0;
   return replaceDeadline(key, before, { at: Math.max(least, Math.ceil(logTime) + ttlMs), ttlMs, version });
 }
 
-/** The key is written, and goes on ending when it did. */
+/** Returns the changes that carry a key's expiry time over to the version being written. */
 export function keepDeadline(
   key: Uint8Array,
   current: Row | null,
@@ -63,7 +67,7 @@ export function keepDeadline(
   return replaceDeadline(key, before, { ...before, version });
 }
 
-/** How long a key has, in milliseconds; -1 if it does not end by itself. */
+/** Returns the remaining TTL of a key in milliseconds, or -1 if it has no TTL. */
 export function msLeft(current: Row | null, hidden: Row | null, { logTime }: Moment): number {
   const deadline = hidden === null ? null : parseDeadline(hidden.value);
   const isTimed = deadline !== null && deadline.owner === undefined;
@@ -77,8 +81,9 @@ export function msLeftAfter([deadline]: readonly Change[], { logTime }: Moment):
 }
 
 /**
- * What is due ends: the key, unless it was written since without a deadline, and what is hidden beside it.
- * Nothing if it was given more time.
+ * Returns the changes that expire a key: its expiry record and index entry are deleted, and so is the key
+ * unless it has since been overwritten without a TTL. If the TTL was renewed, only the obsolete index entry
+ * is deleted.
  */
 export function endIfDue(
   key: Uint8Array,
@@ -88,7 +93,7 @@ export function endIfDue(
   moment: Moment,
 ): Change[] {
   const deadline = hidden === null ? null : parseDeadline(hidden.value);
-  // Left over from an earlier deadline of the key.
+  // The index entry may be left over from an earlier expiry time.
   const wasRenewed = deadline?.at !== at && holds('more-time-is-heard');
   if (deadline === null || wasRenewed) return [remove(dueKey(at, key))];
   if (at > moment.logTime) return [];

@@ -1,6 +1,6 @@
 /**
- * The leader's side of making a log equal to its own: it answers a receiver's report with the part of its log
- * after the point where the two part, or with a full copy where its log does not reach back.
+ * Leader side of log reconciliation. The leader responds to a replica's report with the entries after the
+ * point of divergence, or with a snapshot if its log has been compacted beyond that point.
  */
 import type { Entry } from '../../protocol/entry.js';
 import type { PeerMessageOf } from '../../protocol/peer-message.js';
@@ -19,12 +19,16 @@ interface SyncJob {
   number: number;
   cutTo: number;
   copyNumber: number;
-  /** The log up to here makes the receiver synced: at least to the start of the epoch. */
+  /**
+   * Position up to which the receiver needs the log to be synced. A sync into a new epoch reaches at least
+   * the start of that epoch.
+   */
   throughSeq: number;
   sentSeq: number;
   bytes: number;
 }
 
+/** Reconciles the logs of followers and learners with the leader's log. */
 export class LogRepair {
   constructor(
     private readonly context: Context,
@@ -61,7 +65,10 @@ export class LogRepair {
     });
   }
 
-  /** Tells how much of a log is here as well. Without an epoch in common its length has to do. */
+  /**
+   * Reports to a replica how much of its log the leader shares. If the logs have no epoch in common, the
+   * length of the leader's log is reported instead.
+   */
   compare(
     from: WorkerId,
     message: PeerMessageOf<'report' | 'leftOut'>,
@@ -72,7 +79,7 @@ export class LogRepair {
     this.context.send(from, { type: 'shared', partition, epoch, lastSeq, throughSeq });
   }
 
-  /** Where the receiver's log has to be cut; null if only a copy helps. */
+  /** Returns the position after which the receiver must truncate its log, or null if it needs a snapshot. */
   private cutFor(message: PeerMessageOf<'report'>, replica: Replica, progress: Progress): number | null {
     const { baseSeq } = replica.log.durable;
     if (message.staged !== null) {
@@ -81,15 +88,19 @@ export class LogRepair {
       this.copies.end(progress);
       return null;
     }
-    // Without an epoch in common nothing is: all of what was never applied may go.
+    // Logs without a common epoch share no entries. If the receiver has applied nothing, it can discard its
+    // whole log.
     const cutTo = divergence(replica.log.durable, message) ?? (message.appliedSeq === 0 ? 0 : null);
     if (cutTo === null || cutTo < baseSeq || cutTo < message.baseSeq) return null;
     return cutTo;
   }
 
   /**
-   * `paced`: a tick has passed since the part before. A copy holds nothing of what is not known to be
-   * committed: where the log after the table is long, it is sent all the same, slowly enough for the stream.
+   * Sends the next segment of a sync. A sync that exceeds `syncBytesMax` switches to a snapshot if that would
+   * skip entries. A snapshot contains only applied entries, so a long unapplied tail is still sent from the
+   * log, at one segment per tick.
+   *
+   * @param paced - True if a tick has passed since the previous segment.
    */
   private sendPart(replica: Replica, leader: Leader, progress: Progress, job: SyncJob, paced = false): void {
     if (replica.leader !== leader || progress.syncNumber !== job.number) return;
@@ -99,14 +110,15 @@ export class LogRepair {
       progress.nextPart = () => this.sendPart(replica, leader, progress, job, true);
       return;
     }
-    // Small against the bound, so that this side turns to a copy before the receiver finds it too much.
+    // Keep segments small relative to the limit, so that the leader switches to a snapshot before the
+    // receiver's buffer overflows.
     const bytesMax = Math.min(partBytes, this.context.limits.syncBytesMax / 2);
     const share = this.context.peers.get(progress.id)?.share;
     if (share?.takeSync(bytesMax, job.bytes === 0, this.context.now) === false) {
       progress.nextPart = () => this.sendPart(replica, leader, progress, job, paced);
       return;
     }
-    // After a copy there may be nothing to send but the word that it is complete.
+    // After a snapshot, there may be no entries to send, only the completion flag.
     const complete = job.sentSeq >= job.throughSeq;
     const waiting = complete ? [] : replica.log.slice(job.sentSeq, job.throughSeq);
     if (waiting !== null) {

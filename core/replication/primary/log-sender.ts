@@ -1,6 +1,6 @@
 /**
- * A leader's stream to its voters and learners: entries as they come, an empty append as lease request and
- * heartbeat, and what the answers mean.
+ * Leader side of log replication. Streams new entries to followers and learners, sends empty appends as
+ * heartbeats and read lease requests, and processes the responses.
  */
 import { largeBytesMin } from '../../limits.js';
 import type { Entry } from '../../protocol/entry.js';
@@ -17,14 +17,18 @@ import { noteLag } from '../state/replica-lag.js';
 import type { Writes } from './writes.js';
 
 const messageEntriesBytesMax = 2 * 1024 * 1024;
-/** To one that took nothing, until it takes something again. */
+/** Size limit of an append to a follower that rejected entries as busy, until it accepts entries again. */
 const probeEntriesBytesMax = 16 * 1024;
-/** Sent and not acknowledged: beyond it a follower waits for its acknowledgements. */
+/** Maximum number of unacknowledged entries per follower. Beyond it, sending waits for acknowledgements. */
 const windowEntriesMax = 4_096;
-/** Behind for so long for want of room: the partition is offered anew, and again after a while. */
+/**
+ * Lag after which a follower with a full disk is offered a snapshot, in milliseconds. The offer is repeated
+ * every `offerAnewEveryMs`.
+ */
 const leftBehindMs = 10_000;
 const offerAnewEveryMs = 30_000;
 
+/** Replicates a leader's log and tracks the progress of its followers and learners. */
 export class LogSender {
   constructor(
     private readonly context: Context,
@@ -34,7 +38,10 @@ export class LogSender {
     private readonly losePlace: (replica: Replica, reason: string) => void,
   ) {}
 
-  /** Hands new entries to the own log and to every follower; a round goes out where a read waits for one. */
+  /**
+   * Submits new entries to the local log and sends them to all followers. Also starts a confirmation round if
+   * a read is waiting for one.
+   */
   flush(replica: Replica, leader: Leader): void {
     if (replica.stalled || !leader.ready) return;
     this.logOwn(replica, leader);
@@ -43,7 +50,7 @@ export class LogSender {
     for (const progress of leader.peers.values()) {
       const behind = progress.state === 'inSync' && progress.nextSeq <= leader.loggedSeq;
       const isAsked = round || progress.sentAt === -Infinity;
-      // One that is in sync is connected.
+      // A follower that is in sync is always connected.
       if (behind || (isAsked && this.context.peers.has(progress.id)))
         this.sendNext(replica, leader, progress, isAsked);
     }
@@ -77,8 +84,9 @@ export class LogSender {
   }
 
   /**
-   * The next entries for a follower, or none. Only what the own log was handed: a leader that steps down says
-   * of the rest that it never was.
+   * Sends the next entries to a follower, or an empty append if there are none and `empty` is set. Only
+   * entries that were submitted to the local log are sent, because a leader that steps down reports later
+   * ones as not applied.
    */
   private sendNext(replica: Replica, leader: Leader, progress: Progress, empty: boolean): void {
     const isInSync = progress.state === 'inSync';
@@ -106,7 +114,7 @@ export class LogSender {
     return this.context.peers.get(id)?.share.take(replica, bytes, this.context.now) ?? true;
   }
 
-  /** Sends what has waited for room on the way to a peer. */
+  /** Sends the entries that were waiting for capacity on a peer connection. */
   goOn({ run, share }: PeerState): void {
     for (let next = share.next(this.context.now); next !== null; next = share.next(this.context.now)) {
       const progress = next.leader?.peers.get(run.id);
@@ -137,15 +145,15 @@ export class LogSender {
   }
 
   /**
-   * Nobody reads from an attempt, and a lease that it held would only be waited for by the fence of the next
-   * one, if it comes to nothing.
+   * Returns whether to request a read lease. A leader that the ring has not confirmed yet serves no reads,
+   * and if its reconfiguration fails, a lease would only delay the next fence.
    */
   private wantsLease(replica: Replica, leader: Leader): boolean {
     if (!leader.active) return false;
     return replica.releasedEpoch < leader.epoch || !holds('no-lease-after-release');
   }
 
-  /** A follower so far behind that memory has let go of what it needs. */
+  /** Reads entries from disk for a follower that needs entries which are no longer in memory. */
   private readFromDisk(replica: Replica, leader: Leader, progress: Progress): void {
     const fromSeq = progress.nextSeq;
     if (fromSeq <= replica.log.durable.baseSeq) {
@@ -169,7 +177,8 @@ export class LogSender {
   }
 
   ack(message: PeerMessageOf<'ack'>, replica: Replica, leader: Leader, progress: Progress): void {
-    // Answers that came in another order made it look forgetful: it holds what it acknowledged after all.
+    // Reordered responses can make a follower appear to have lost entries. It is trusted again only when it
+    // acknowledges its earlier position.
     if (progress.state === 'distrusted' && message.durableSeq < progress.matchSeq) return;
     const wasInSync = progress.state === 'inSync';
     if (progress.state === 'copying' && message.durableSeq < (progress.copy?.atSeq ?? 0)) return;
@@ -216,7 +225,7 @@ export class LogSender {
     if (message.round <= progress.rewoundAtRound) return;
     if (message.round > progress.matchRound && message.lastSeq < progress.matchSeq) {
       if (progress.voter) return this.distrust(replica, leader, progress);
-      // The replica of a learner is deleted when it is dropped, and it may have been added again since.
+      // A learner's replica is deleted when the learner is removed, and it may have been added again since.
       progress.matchSeq = message.lastSeq;
     }
     progress.rewoundAtRound = leader.round;
@@ -226,8 +235,8 @@ export class LogSender {
   }
 
   /**
-   * It refused entries as busy: until leases are renewed next it gets empty appends, which follow what it
-   * has.
+   * Backs off from a follower that rejected entries as busy. Until the next lease renewal, it receives only
+   * empty appends at its acknowledged position.
    */
   private rest(progress: Progress, leader: Leader): void {
     const { leaseRenewalMs } = this.context.limits;
@@ -237,7 +246,10 @@ export class LogSender {
     if (progress.state === 'inSync') progress.nextSeq = progress.matchSeq + 1;
   }
 
-  /** The same store holds less than it acknowledged: it has lost what it had, whatever its id says. */
+  /**
+   * Distrusts a follower that has fewer entries than it acknowledged. It has lost data, although its local
+   * store ID is unchanged.
+   */
   private distrust(replica: Replica, leader: Leader, progress: Progress): void {
     if (!holds('memory-of-acks')) return;
     this.copies.end(progress);
@@ -261,7 +273,10 @@ export class LogSender {
     });
   }
 
-  /** The follower's progress, if what speaks is the store that the configuration names. */
+  /**
+   * Returns the sender's replication progress, or null unless the sender is trusted and has the local store
+   * that the configuration lists.
+   */
   progressOf(from: WorkerId, leader: Leader): Progress | null {
     const progress = leader.peers.get(from);
     const peer = this.context.peers.get(from);
@@ -270,7 +285,10 @@ export class LogSender {
     return progress;
   }
 
-  /** Nobody reads, and the follower has everything and knows that it is committed: silence costs nothing. */
+  /**
+   * Returns whether heartbeats to a follower can slow down: there were no recent reads, and the follower has
+   * all entries and has been sent the commit position.
+   */
   private isIdle(replica: Replica, leader: Leader, progress: Progress): boolean {
     if (!leader.active || progress.state !== 'inSync' || progress.sentCommitSeq < replica.log.commitSeq)
       return false;
@@ -281,8 +299,9 @@ export class LogSender {
   }
 
   /**
-   * A disk that ran out of room alone is sent nothing, deletions neither. What the partition has become since
-   * then may fit there; one is tried after the other, and none while anybody else is sent a copy.
+   * Offers a snapshot to a follower whose disk is the only full one. Such a follower receives no entries, not
+   * even deletes, but the partition may have shrunk enough to fit. Offers are made one at a time, and never
+   * during another snapshot transfer.
    */
   private offerAnew(replica: Replica, leader: Leader, progress: Progress): void {
     const { now, diskPressure, copiesSent } = this.context;
@@ -296,7 +315,7 @@ export class LogSender {
     this.copies.offer(replica, leader, progress, true);
   }
 
-  /** Renews leases, tells the commit position, starts anew where answers are missing. */
+  /** Renews read leases, propagates the commit position, and resends unacknowledged entries. */
   tick(replica: Replica, leader: Leader): void {
     if (!leader.ready) return;
     const { now, limits } = this.context;
@@ -314,8 +333,8 @@ export class LogSender {
         this.sendNext(replica, leader, progress, false);
       }
       const everyMs = this.isIdle(replica, leader, progress) ? limits.idleRenewalMs : limits.leaseRenewalMs;
-      // Renewals of all partitions fall together: they fill one frame per peer, and the worker sleeps in
-      // between.
+      // Align the renewals of all partitions, so that they share one frame per peer and the worker can sleep
+      // in between.
       const isDue = Math.floor(now / everyMs) > Math.floor(progress.sentAt / everyMs);
       if (isDue) this.sendNext(replica, leader, progress, true);
       if (progress.mark.lagMs >= leftBehindMs) this.offerAnew(replica, leader, progress);

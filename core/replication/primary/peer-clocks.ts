@@ -1,24 +1,31 @@
 /**
- * What the clocks of other workers tell of the own. A hypervisor that stops a machine stops both of its
- * clocks, and nothing in it can tell; but the clocks of the others went on, and each request to a backup says
- * when it was sent.
+ * Detects a pause of the local host from the clocks of other workers. When a hypervisor pauses a VM, both of
+ * its clocks stop, so the pause cannot be detected locally. The clocks of other workers keep running, and
+ * every `append` carries its send time.
  *
- * That is a hint and no proof: a read that is answered between waking up and the first such request may still
- * be an old one.
+ * This is a mitigation, not a guarantee: a read served after the pause but before the first such message can
+ * still be stale.
  */
 import type { WorkerId } from '../../ring/ring-record.js';
 
-/** What was seen in this window and the one before counts: clocks that run at other rates part slowly. */
+/**
+ * Length of an observation window, in milliseconds. Only the current and previous windows count, so that slow
+ * drift is not mistaken for a pause.
+ */
 const windowMs = 10_000;
 const clocksMax = 1_000;
 
+/** Tracks the offset of one peer's monotonic clock from the local one. */
 export class PeerClock {
-  /** Greatest distance seen: of the message that was on its way for the shortest time. */
+  /** Largest offset seen in this window. It comes from the message with the shortest transit time. */
   private aheadMs = -Infinity;
   private aheadBeforeMs = -Infinity;
   private windowEndsAt = -Infinity;
 
-  /** By how much the own clock has fallen behind this one; at or below 0 where nothing tells of that. */
+  /**
+   * Records a message's send time. Returns how many milliseconds the local clock has fallen behind the
+   * peer's, or a value of at most 0 if there is no sign of that.
+   */
   heard(sentAt: number, now: number): number {
     const aheadMs = sentAt - now;
     const knownMs = Math.max(this.aheadMs, this.aheadBeforeMs);
@@ -33,7 +40,7 @@ export class PeerClock {
   }
 }
 
-/** They outlive the streams, and end with the processes whose clocks they are. */
+/** The clocks of all peers. An entry survives reconnections and is reset when the peer restarts. */
 export class PeerClocks {
   private readonly clocks = new Map<WorkerId, { runId: string; clock: PeerClock }>();
 
@@ -41,7 +48,7 @@ export class PeerClocks {
     const known = this.clocks.get(id);
     if (known?.runId === runId) return known.clock;
     const clock = new PeerClock();
-    // They are hints: whoever is forgotten is soon known again.
+    // The offsets are only hints and are quickly relearned.
     if (this.clocks.size >= clocksMax) this.clocks.clear();
     this.clocks.set(id, { runId, clock });
     return clock;

@@ -1,4 +1,6 @@
-/** Looks for free jobs where a primary's memory has none: in the table, and in what it does not show yet. */
+/**
+ * Finds unclaimed jobs when the primary has none cached, by combining the table with the unapplied entries.
+ */
 import { changeOf } from '../../protocol/entry-changes.js';
 import { keyText } from '../../protocol/entry.js';
 import { parseDeadline } from '../../protocol/expiry.js';
@@ -16,23 +18,27 @@ import type { Leader } from '../state/leader.js';
 import type { Replica } from '../state/replica.js';
 import { isSameVersion } from './expiring.js';
 
-/** What the table shows of a part of a queue. */
+/** The table rows for one key range of a queue. */
 export interface StoredJobs {
   jobs: TableRange;
-  /** Of the jobs between the same places, with their values. */
+  /** The claim records, with values, for the same range of jobs. */
   claims: TableRange;
 }
 
+/** Fills and queries the primary's cache of unclaimed jobs and last job numbers. */
 export class QueueReads {
   constructor(private readonly context: Context) {}
 
-  /** What has to be read before a job can be handed out; null if nothing. */
+  /** Returns the key range that must be read before a job can be delivered, or null if no read is needed. */
   unread(partition: number, queue: Uint8Array): KeyRange | null {
     const from = this.jobsOf(partition, queue)?.readFrom ?? null;
     return from === null ? null : { start: bytesOfKeyText(from), end: endOfPrefix(queue) };
   }
 
-  /** `stored`: of what {@link unread} named, in this very turn. */
+  /**
+   * Caches the unclaimed jobs in `stored`, which must have been read from the range returned by {@link
+   * unread} in the same event loop iteration.
+   */
   found(partition: number, queue: Uint8Array, stored: StoredJobs): void {
     const replica = this.context.replicas.get(partition);
     const jobs = this.jobsOf(partition, queue);
@@ -44,7 +50,7 @@ export class QueueReads {
     jobs.found(freeIn(replica, replica.leader, stored, isInPart), end);
   }
 
-  /** The oldest job that nobody holds. */
+  /** Returns the oldest unclaimed job, or null if none is cached. */
   first(partition: number, queue: Uint8Array): Uint8Array | null {
     const first = this.jobsOf(partition, queue)?.first;
     return first === undefined ? null : bytesOfKeyText(first);
@@ -77,7 +83,7 @@ export class QueueReads {
   }
 }
 
-/** Up to where both the jobs and their claims were read; null: to the end. */
+/** Returns the key up to which both jobs and claims were read, or null if both reads reached the end. */
 function endOf({ jobs, claims }: StoredJobs): string | null {
   const ends = [
     ...(jobs.next === null ? [] : [keyText(jobs.next)]),
@@ -86,7 +92,7 @@ function endOf({ jobs, claims }: StoredJobs): string | null {
   return ends.sort()[0] ?? null;
 }
 
-/** The texts of those that nobody holds, in order. */
+/** Returns the sorted keys of the unclaimed jobs, as `keyText` strings. */
 function freeIn(
   { log }: Replica,
   leader: Leader,

@@ -1,6 +1,6 @@
 /**
- * A range of one partition as it is now: what the table shows, joined with what is committed and not in the
- * table yet. Both were looked at in the same turn of the event loop, or a key could be missing in both.
+ * Merges a range read from the table with the committed entries that are not applied yet. Both must be read
+ * in the same event loop iteration; otherwise a key could be missing from both.
  */
 import type { KeyRange } from '../../protocol/key-range.js';
 import { changeOf } from '../../protocol/entry-changes.js';
@@ -10,7 +10,7 @@ import type { Entry } from '../../protocol/entry.js';
 import { cutPart } from '../../protocol/range-read.js';
 import type { RangePart, RangeRead, RangeRow, TableRange } from '../../protocol/range-read.js';
 
-/** Of one key, the entries that are committed and that the table does not show. */
+/** The latest and the oldest committed but unapplied entries of one key. */
 export interface RecentKey {
   newest: Entry;
   oldest: Entry;
@@ -18,14 +18,18 @@ export interface RecentKey {
 
 const noValue = new Uint8Array(0);
 
-/** Whether the text of a key lies in a range. */
+/** Returns a predicate that tests whether a `keyText` string is in the range. */
 export function rangeTest({ start, end }: KeyRange): (key: string) => boolean {
   const first = keyText(start);
   const behind = end === null ? null : keyText(end);
   return (key) => key >= first && (behind === null || key < behind);
 }
 
-/** `recent`: by the text of the key, all of them in the range that was read. */
+/**
+ * Merges table rows with unapplied entries.
+ *
+ * @param recent - The unapplied entries by `keyText`. All keys must be in the requested range.
+ */
 export function mergeRange(
   table: TableRange,
   recent: ReadonlyMap<string, RecentKey>,
@@ -45,7 +49,10 @@ export function mergeRange(
   return cutPart({ rows, count: 0, next: table.next }, read.limit, read.bytesMax, read.isReverse);
 }
 
-/** The table may have stopped before the end of the range: what is behind that place is read later. */
+/**
+ * Returns a predicate for the keys that the table read covered. If it stopped early, later reads cover the
+ * rest.
+ */
 function isReadPart({ next }: TableRange, { isReverse }: RangeRead): (key: string) => boolean {
   if (next === null) return () => true;
   const place = keyText(next);
@@ -61,7 +68,7 @@ function countOf(
   for (const [key, { newest, oldest }] of recent) {
     if (!isRead(key)) continue;
     if (changeOf(newest, key).kind === 'put') sum += 1;
-    // An entry says whether there was a value before it, and a deletion without one is no entry.
+    // The oldest entry records whether the key existed in the table. Deleting a missing key creates no entry.
     if (!changeOf(oldest, key).created) sum -= 1;
   }
   return sum;
@@ -71,7 +78,7 @@ function rowOf({ key, version, contentType, value }: EntryChange, { wanted }: Ra
   return { key, version, contentType, value: wanted === 'values' ? value : noValue };
 }
 
-/** A row with the text of its key, which costs more to make than to compare. */
+/** A row with its precomputed `keyText`, which costs more to build than to compare. */
 export interface NamedRow {
   row: RangeRow;
   text: string;

@@ -1,6 +1,7 @@
 /**
- * Reads of many keys of one partition. They hold to the same rules as reads of one: a primary answers from
- * what is committed, by its lease or a confirmation; any replica answers those that may be older.
+ * Range reads on one partition. They follow the same rules as single-key reads: the primary serves committed
+ * state under a read lease or after a quorum confirmation, and any replica can serve an eventually consistent
+ * read.
  */
 import { assert } from '../../assert.js';
 import { changedKeys } from '../../protocol/entry-changes.js';
@@ -40,7 +41,7 @@ export class RangeReads {
     });
   }
 
-  /** False if this replica cannot answer it. */
+  /** Serves an eventually consistent range read. Returns false if this replica cannot serve the read. */
   readAsReplica(replica: Replica, read: RangeRead, table: TableRange, done: RangeDone): boolean {
     if (read.consistency !== 'eventual' || !this.reads.answersAsReplica(replica)) return false;
     const part = mergeRange(table, committedIn(replica, read, table), read);
@@ -49,7 +50,7 @@ export class RangeReads {
   }
 }
 
-/** A primary has an index of what the table does not show, by key. */
+/** Returns the committed but unapplied entries in a range, using the primary's index by key. */
 function unappliedIn(
   replica: Replica,
   leader: Leader,
@@ -64,7 +65,7 @@ function unappliedIn(
     if (!isInRange(key)) continue;
     let newest: UnappliedEntry | null = first;
     while (newest !== null && newest.seq > throughSeq) newest = newest.previous;
-    // The table may be ahead of what memory has heard of it.
+    // The table may have applied entries that the index still lists.
     if (newest === null || newest.seq <= appliedSeq) continue;
     let oldest = newest;
     while (oldest.previous !== null && oldest.previous.seq > appliedSeq) oldest = oldest.previous;
@@ -76,7 +77,10 @@ function unappliedIn(
   return recent;
 }
 
-/** A backup goes through the end of its log. */
+/**
+ * Returns the committed but unapplied entries in a range by scanning the log tail, which works on any
+ * replica.
+ */
 function committedIn(
   replica: Replica,
   { range }: RangeRead,

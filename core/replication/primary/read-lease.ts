@@ -1,9 +1,9 @@
 /**
- * The right to answer reads: leases that backups granted, or a confirmation by requests sent after the read
- * arrived.
+ * Decides when a primary may serve a linearizable read: while it holds read leases from a quorum, or after a
+ * quorum has acknowledged a request that was sent after the read arrived.
  *
- * A lease needs a clock that runs on: a hypervisor that stops a machine stops both of its clocks, and nothing
- * in it can tell. Where that happens reads can be confirmed always.
+ * Leases require a clock that never stops. A hypervisor that pauses a VM stops both of its clocks, which
+ * cannot be detected locally. In such environments, use the `confirmed` read mode.
  */
 import { holds } from '../../rules.js';
 import type { Context } from '../state/context.js';
@@ -11,11 +11,17 @@ import type { Leader } from '../state/leader.js';
 import { quorumOfPeers } from '../state/leader.js';
 import type { Replica } from '../state/replica.js';
 
-/** What gives the right to answer at once; a worker that is told `confirmed` asks a quorum for each read. */
+/**
+ * The read modes: `lease` serves reads under a read lease, and `confirmed` requires a quorum round for every
+ * read.
+ */
 export const readRights = ['lease', 'confirmed'] as const;
 export type ReadRight = (typeof readRights)[number];
 
-/** Serves clients: named by the ring record, synced in its epoch, and nothing higher promised. */
+/**
+ * Returns whether a replica may serve clients: the ring lists it as primary, it is synced in that epoch, and
+ * it has promised no higher one.
+ */
 export function isServing(replica: Replica): boolean {
   const leader = replica.leader;
   if (leader?.active !== true || replica.stalled || replica.deleting) return false;
@@ -23,6 +29,7 @@ export function isServing(replica: Replica): boolean {
   return replica.log.syncedEpoch === leader.epoch;
 }
 
+/** Returns whether the primary may serve a read now without a quorum round. */
 export function hasLease(context: Context, replica: Replica, leader: Leader): boolean {
   if (!holds('lease-for-reads')) return true;
   if (context.reads === 'confirmed' && holds('confirmed-where-asked')) return leader.voters.length === 1;
@@ -34,7 +41,8 @@ export function hasLease(context: Context, replica: Replica, leader: Leader): bo
 }
 
 /**
- * How long ago this replica was last known to be the newest primary, in milliseconds; null if it never was.
+ * Returns the time since this replica was last known to be the current primary, in milliseconds, or null if
+ * that is unknown.
  */
 export function doubtMs(context: Context, replica: Replica, leader: Leader): number | null {
   if (hasLease(context, replica, leader)) return 0;
@@ -44,7 +52,9 @@ export function doubtMs(context: Context, replica: Replica, leader: Leader): num
   return since > context.leasesFrom ? Math.max(0, context.now - since) : null;
 }
 
-/** A wall clock that ran away from the monotonic one: this machine may have been suspended. */
+/**
+ * Drops all read leases and staleness bounds after a clock anomaly, because the host may have been suspended.
+ */
 export function dropLeases(context: Context): void {
   context.leasesFrom = context.now;
   for (const replica of context.replicas.values()) {
@@ -54,11 +64,12 @@ export function dropLeases(context: Context): void {
   }
 }
 
-/** The round whose echoes confirm a read that arrives now. */
+/** Returns the first round whose acknowledgements can confirm a read that arrives now. */
 export function confirmingRound(leader: Leader): number {
   return holds('fresh-confirmation') ? leader.round + 1 : Math.min(leader.round, 1);
 }
 
+/** Returns whether a quorum has acknowledged `round` or a later round. */
 export function isConfirmed(leader: Leader, round: number): boolean {
   return quorumOfPeers(leader, (progress) => progress.synced && progress.ackedRound >= round);
 }

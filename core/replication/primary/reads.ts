@@ -1,6 +1,7 @@
 /**
- * Reads. A primary answers from what is committed while it holds a lease, or once a quorum has confirmed that
- * it is still the newest one; until then the answer waits. Any replica answers reads that may be older.
+ * Single-key reads. The primary serves committed state while it holds a read lease; without one, the response
+ * waits until a quorum confirms that it is still the primary. Any replica can serve reads that allow stale
+ * data.
  */
 import { assert } from '../../assert.js';
 import type { Entry } from '../../protocol/entry.js';
@@ -17,15 +18,16 @@ import type { CachedRow } from '../state/row-cache.js';
 import { notApplied } from './admission.js';
 import { confirmingRound, doubtMs, hasLease, isConfirmed, isServing } from './read-lease.js';
 
-/** The log in memory has something newer than the table, which need not be asked. */
+/** Marks a key that has an unapplied entry in memory, so the table need not be read. */
 const isUnapplied: CachedRow = { version: null, row: null };
 
+/** Serves reads and queues those that wait for a quorum or a commit. */
 export class Reads {
   constructor(private readonly context: Context) {}
 
   /**
-   * What memory knows of a key; undefined if the table has to be asked. Entries that the table does not show
-   * yet go first: writes and reads find them by themselves.
+   * Returns the cached state of a key, or undefined if the table must be read. Unapplied entries take
+   * precedence over the cache; the read and write paths look those up themselves.
    */
   known(replica: Replica, operation: Operation, isRead: boolean): CachedRow | undefined {
     const { leader } = replica;
@@ -56,8 +58,8 @@ export class Reads {
   }
 
   /**
-   * Any replica answers reads that are marked eventual, or that ask for a version which it holds, from what
-   * is committed here. False if this one cannot.
+   * Serves an eventually consistent read, or a read with a minimum version that this replica has, from
+   * locally committed state. Returns false if this replica cannot serve the read.
    */
   readAsReplica(replica: Replica, operation: ReadOperation, row: Row | null, done: ReadDone): boolean {
     const { atLeast, consistency } = operation;
@@ -73,19 +75,20 @@ export class Reads {
     return true;
   }
 
-  /** Whether table and memory show together what is committed here. */
+  /** Returns whether the table and the in-memory log tail together contain all locally committed state. */
   answersAsReplica({ tableBusy, deleting, log }: Replica): boolean {
     if (tableBusy || deleting || log.syncedEpoch === 0) return false;
-    // A copy was to replace the table and could not: memory begins after it until the log has answered all.
+    // If a snapshot failed to replace the table, the in-memory tail starts after the snapshot until all
+    // pending log commands complete.
     return log.tailBase <= log.appliedSeq;
   }
 
-  /** By how much this replica may lag behind what is committed anywhere; null if that is not known. */
+  /** Returns an upper bound on this replica's staleness in milliseconds, or null if it is unknown. */
   private staleMs(replica: Replica): number | null {
     const { now } = this.context;
     const { leader, freshAt } = replica;
     if (leader === null || !isServing(replica)) return freshAt === null ? null : Math.max(0, now - freshAt);
-    // A read keeps the lease up: those after it are told 0.
+    // A read keeps the lease renewed, so that subsequent reads report a staleness of 0.
     leader.readAt = now;
     return doubtMs(this.context, replica, leader);
   }
@@ -96,7 +99,10 @@ export class Reads {
     return replica.log.newestSeqOf(key, throughSeq);
   }
 
-  /** At once if it may be answered now; else when leases, confirmations or commits allow it. */
+  /**
+   * Completes a read immediately if that is safe. Otherwise queues it until a lease, a confirmation or a
+   * commit allows it.
+   */
   answer(replica: Replica, leader: Leader, read: PendingRead): void {
     leader.readAt = this.context.now;
     const leased = hasLease(this.context, replica, leader);
@@ -115,7 +121,10 @@ export class Reads {
     this.context.answer(read.answer);
   }
 
-  /** To be called when leases, confirmations or the commit position have moved. */
+  /**
+   * Completes the queued reads that are now safe. Call this after leases, confirmations or the commit
+   * position have advanced.
+   */
   answerWaiting(replica: Replica, leader: Leader): void {
     if (leader.reads.length === 0 || !isServing(replica)) return;
     const leased = hasLease(this.context, replica, leader);
@@ -139,13 +148,16 @@ function isReady(replica: Replica, leader: Leader, read: PendingRead, leased: bo
   return read.needSeq <= replica.log.commitSeq && (leased || isConfirmed(leader, read.round));
 }
 
-/** The text is made once for each operation: it is needed before the table is asked, and again after it. */
+/**
+ * Returns the `keyText` of an operation's key. It is cached, because it is needed both before and after the
+ * table read.
+ */
 export function keyTextOf(operation: Operation): string {
   operation.keyText ??= keyText(operation.key);
   return operation.keyText;
 }
 
-/** The newest position that reads may see. */
+/** Returns the latest log position that reads may observe. */
 export function readableSeq(replica: Replica): number {
   return holds('committed-reads') ? replica.log.commitSeq : replica.log.lastSeq;
 }

@@ -1,27 +1,31 @@
 /**
- * What one peer is sent of logs at once. Leases, acknowledgements and small entries go out as they come; long
- * stretches of log go only while little waits to be sent there, so that nothing short stands behind more than
- * a moment's worth of them, and a peer that is slow or comes back after an absence is sent no more than it
- * takes. Replicas whose entries have to wait take turns.
+ * Flow control for log data on one peer connection. Leases, acknowledgements and small entries are sent
+ * immediately. Large batches are sent only while the send queue is short, so they delay small messages only
+ * briefly, and a slow or returning peer is not sent more than it can accept. Waiting replicas are served in
+ * FIFO order.
  */
 import type { Replica } from '../state/replica.js';
 
-/** Beside this much that waits to be sent no more of a log is added. */
+/** Send queue size at which large batches must wait, in bytes. */
 const shareBytes = 1024 * 1024;
-/** For a replica that is made equal, and has no vote before. Who has begun goes first. */
+/**
+ * Send queue limits for sync segments. They are higher because a replica cannot vote until it is synced, and
+ * a sync in progress has priority over a new one.
+ */
 const syncBytes = { first: 4 * 1024 * 1024, next: 8 * 1024 * 1024 };
 
+/** Shares one peer connection between the replicas that have large batches to send. */
 export class StreamShare {
   private readonly waiting = new Set<Replica>();
   private turnOf: Replica | null = null;
-  /** Handed over in this step: nobody has counted it yet. */
+  /** Bytes admitted in the current step, which `queuedBytes` does not include yet. */
   private handedBytes = 0;
   private handedAt = -Infinity;
 
-  /** `queuedBytes`: what waits to be sent to the peer. */
+  /** @param queuedBytes - Returns the size of the peer's send queue. */
   constructor(private readonly queuedBytes: () => number) {}
 
-  /** Whether that much of a log may be sent now; if not, it is the replica's turn later. */
+  /** Reserves capacity for `bytes` of log data. If there is none, queues the replica and returns false. */
   take(replica: Replica, bytes: number, now: number): boolean {
     const isItsTurn = this.waiting.size === 0 || this.turnOf === replica;
     if (!isItsTurn || this.busyBytes(now) >= shareBytes) {
@@ -32,14 +36,14 @@ export class StreamShare {
     return true;
   }
 
-  /** Whether part of a sync may be sent now. */
+  /** Reserves capacity for a sync segment. Returns false if there is none. */
   takeSync(bytes: number, isFirst: boolean, now: number): boolean {
     if (this.busyBytes(now) >= (isFirst ? syncBytes.first : syncBytes.next)) return false;
     this.handedBytes += bytes;
     return true;
   }
 
-  /** The replica that has waited longest, if there is room for it. */
+  /** Returns the replica that has waited longest, or null if none is waiting or there is no capacity. */
   next(now: number): Replica | null {
     this.turnOf = null;
     if (this.waiting.size === 0 || this.busyBytes(now) >= shareBytes) return null;

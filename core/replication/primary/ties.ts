@@ -1,6 +1,7 @@
 /**
- * How a key is tied to its owner, with which it ends, and untied. An owner stays for as long as anything is
- * tied to it: whoever wants to end it is told so, and ends the others first.
+ * Computes the changes that attach a dependent key to its owner and that delete it with the owner. An owner
+ * cannot be deleted or expire while it has dependents: the request is rejected, and the caller must delete
+ * the dependents first.
  */
 import type { EntryChange } from '../../protocol/entry-changes.js';
 import { keyText } from '../../protocol/entry.js';
@@ -16,12 +17,12 @@ import type { Moment } from './expiring.js';
 type Change = Omit<EntryChange, 'version'>;
 type Rows = (name: Uint8Array) => Row | null;
 
-/** A key that was to end, and others are tied to it. */
+/** A key that could not be deleted or expired because it has dependents. */
 export interface Owner {
   key: Uint8Array;
-  /** Null where any would have ended. */
+  /** The version to delete, or null if any version would have been deleted. */
   version: Version | null;
-  /** Null if somebody deletes it. */
+  /** The expiry time, or null for an explicit delete. */
   dueAt: number | null;
 }
 
@@ -31,21 +32,22 @@ interface Held extends NotApplied {
 
 const noValue = new Uint8Array(0);
 
-/** Nothing is applied until what is tied to them has ended. */
+/** Builds the outcome of a write that cannot be applied until the dependents of `owners` are deleted. */
 export function heldBy(owners: readonly Owner[]): Held {
   return { ...notApplied('unavailable', 'the keys that are tied to it have to end first'), owners };
 }
 
-/** Of an outcome of `heldBy`; null for any other. */
+/** Returns the owners in an outcome built by `heldBy`, or null for any other outcome. */
 export function ownersIn(outcome: WriteOutcome): readonly Owner[] | null {
   return 'owners' in outcome ? (outcome as Held).owners : null;
 }
 
+/** Returns whether a key has dependents, given its dependents marker. */
 export function isOwner(mark: Row | null): boolean {
   return mark !== null && holds('tied-keys-go-first');
 }
 
-/** Null if the value in this version does not end. */
+/** Returns the expiry record of the key's current version, or null if it has none. */
 function deadlineOf(current: Row | null, hidden: Row | null): Deadline | null {
   const deadline = hidden === null ? null : parseDeadline(hidden.value);
   return deadline !== null && isSameVersion(current?.version, deadline.version) ? deadline : null;
@@ -65,7 +67,10 @@ function remove(key: Uint8Array): Change {
   return { kind: 'delete', created: false, key, contentType: '', value: noValue };
 }
 
-/** Null if there is no such owner, or one of the two is tied to a third key. */
+/**
+ * Returns the changes that make `key` a dependent of `owner`. Returns null if the owner does not exist, has
+ * expired or is itself a dependent, or if `key` has dependents.
+ */
 export function tie(
   key: Uint8Array,
   owner: Uint8Array,
@@ -87,7 +92,10 @@ export function tie(
   ];
 }
 
-/** The key ends with its owner, unless it was written since without being tied to it. */
+/**
+ * Returns the changes that delete a dependent key with its owner. The key is preserved if it has since been
+ * overwritten without that owner.
+ */
 export function endTied(
   key: Uint8Array,
   owner: Uint8Array,
@@ -101,8 +109,8 @@ export function endTied(
 }
 
 /**
- * Of an owner that is due: it takes no more time. Else somebody could go on with it whose tied keys are gone
- * in part. Null if it got more time before.
+ * Returns the changes that make an expired owner non-renewable. Otherwise a client could renew an owner whose
+ * dependents are partly deleted. Returns null if the owner has already been renewed or is not due.
  */
 export function close(
   key: Uint8Array,
@@ -118,6 +126,7 @@ export function close(
     : [write(deadlineKey(key), formatDeadline({ ...deadline, ttlMs: 0 }), hidden)];
 }
 
+/** Returns whether {@link close} has made a key non-renewable. */
 export function isClosed(current: Row | null, hidden: Row | null): boolean {
   const deadline = deadlineOf(current, hidden);
   return deadline !== null && deadline.owner === undefined && deadline.ttlMs === 0;

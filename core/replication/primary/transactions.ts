@@ -1,7 +1,7 @@
 /**
- * Several operations of one partition at once: the primary looks at its newest state, writes in flight
- * included, so that nobody has to try again because of them, and makes one entry of all changes. So they are
- * committed together, or not at all.
+ * Evaluates transactions on one partition. The primary uses its latest state, including uncommitted writes,
+ * so concurrent writes never force a retry. All changes go into one log entry and are therefore committed
+ * atomically.
  */
 import { changeOf, packChanges, resultBytesMax } from '../../protocol/entry-changes.js';
 import type { EntryChange } from '../../protocol/entry-changes.js';
@@ -42,19 +42,20 @@ import type { JobChanges } from './jobs.js';
 import { close, dependsOnAny, endTied, isClosed, isOwner, tie } from './ties.js';
 import type { Owner } from './ties.js';
 
-/** What the table shows, by the text of the key. */
+/** The table rows that a transaction needs, by `keyText`. Null means that the key is not in the table. */
 export type StoredRows = ReadonlyMap<string, Row | null>;
 
 type Change = Omit<EntryChange, 'version'>;
 
+/** The changes and the encoded result of an evaluated transaction. */
 export interface Evaluated {
   changes: Change[];
   result: Uint8Array;
-  /** Of that, what repetitions of the request are told. */
+  /** The reduced result that is stored for retries, if it differs from `result`. */
   kept?: Uint8Array;
-  /** The newest entry that it was evaluated against; 0 for none. */
+  /** Position of the latest unapplied entry that the evaluation depends on, or 0 if there is none. */
   needSeq: number;
-  /** Not empty: nothing is changed until what is tied to them has ended. */
+  /** If set, nothing is changed until the dependents of these keys are deleted. */
   owners?: readonly Owner[];
   /** Number of jobs that the changes move to a dead-letter queue. */
   deadLettered?: number;
@@ -97,7 +98,7 @@ export function evaluate(
     const done = perform(operation, state, moment);
     // A dependent key can be written without permission to read it, so its row is not returned.
     if (typeof done === 'string') return refused(done, done === 'noOwner' ? [] : [operation.key]);
-    // What is left out is still due, and ends with another entry.
+    // A skipped release is still due, and a later entry will perform it.
     if (operation.type === 'release' && isTooMuch(changes, done.changes)) continue;
     if (done.number !== undefined) numbers.push(done.number);
     if (done.numbers !== undefined) numbers.push(...done.numbers);
@@ -256,6 +257,7 @@ function attachToOwner(
   return { changes: changes.filter((change) => state.pending(change.key) === undefined) };
 }
 
+/** Encodes an evaluated transaction as the value of a log entry. */
 export function packed({
   changes,
   result,
@@ -264,7 +266,7 @@ export function packed({
   return packChanges(changes, kept);
 }
 
-/** A key that is to be deleted, if others are tied to it. */
+/** Returns `key` as an owner if it has dependents that block its deletion; otherwise an empty list. */
 export function ownersAt(
   { replica, leader, stored }: { replica: Replica; leader: Leader; stored: StoredRows },
   key: Uint8Array,
@@ -275,7 +277,7 @@ export function ownersAt(
   return state.owners;
 }
 
-/** The new number, or why there is none. */
+/** Returns the incremented value, or the reason why the increment fails. */
 function incremented(
   { by, min, max }: TransactionOperation,
   current: Row | null,
@@ -292,10 +294,10 @@ function textOf(number: number): Uint8Array {
   return Uint8Array.from(String(number), (digit) => digit.charCodeAt(0));
 }
 
-/** Each key as the newest entry of the log leaves it. */
+/** The state of each key as of the latest log entry. */
 class CurrentState {
   newestSeq = 0;
-  /** Keys that were to end, and others are tied to them. */
+  /** Keys that cannot be deleted or expired yet because they have dependents. */
   readonly owners: Owner[] = [];
   private names: ReadonlySet<string> | undefined;
   private readonly changes = new Map<string, Change>();
@@ -338,9 +340,9 @@ class CurrentState {
     return kind === 'delete' ? null : { version, contentType, value };
   }
 
-  /** The oldest of a queue; null if somebody holds each. */
+  /** Returns the oldest unclaimed job of a queue, or null if there is none. */
   freeJob(queue: Uint8Array): Uint8Array | null {
-    // Each entry may have taken one away.
+    // The result depends on the whole log, because any entry may have claimed or deleted a job.
     this.newestSeq = this.replica.log.lastSeq;
     const first = this.leader.queues?.of(keyText(queue)).first;
     return first === undefined ? null : bytesOfKeyText(first);
@@ -358,12 +360,15 @@ class CurrentState {
   }
 
   holdIfTied(key: Uint8Array, current: Pick<Row, 'version'> | null, dueAt: number | null): void {
-    // Where nobody needs to know the version, another one stands for it.
+    // Epoch 0 is a placeholder, used when the write does not need the real version.
     const version = current === null || current.version.epoch === 0 ? null : current.version;
     if (isOwner(this.of(markKey(key)))) this.owners.push({ key, version, dueAt });
   }
 
-  /** Null if their values are too large to be told together; one alone never is. */
+  /**
+   * Returns the rows of `keys`, or null if their values exceed the result size limit. The first row is exempt
+   * from the limit.
+   */
   rowsOf(keys: readonly Uint8Array[]): TransactionRow[] | null {
     const rows: TransactionRow[] = [];
     let bytes = 0;

@@ -1,11 +1,12 @@
 /**
- * Holds new writes for a moment, those of all partitions that this worker leads, so that the positions of its
- * logs are of one instant with those of all others: a mark (`core/backup/mark.ts`). What waits goes on by
- * itself; reads do not wait.
+ * Worker side of a consistent cut (`core/backup/mark.ts`). Briefly pauses new writes on all partitions that
+ * this worker leads, so that its log positions and those of all other workers describe one point in time.
+ * Paused writes resume automatically, and reads are not paused.
  *
- * When it is told to let go it vouches for the positions that it told, if it still held until then, as a read
- * would: a deposed primary knows nothing of what its successor has acknowledged. And what it told has to be
- * committed in the same epoch, or others will stand in its place.
+ * When the controller releases the pause, the worker confirms the reported positions, provided that the pause
+ * was still in effect. It confirms them like a linearizable read, because a deposed primary does not know
+ * what its successor has acknowledged. Each position must also be committed in the same epoch; otherwise
+ * other entries could replace it.
  */
 import { holdExpired, markHoldMaxMs, markHoldMs, markVouchMs } from '../../backup/mark.js';
 import type { MarkedPosition } from '../../backup/mark.js';
@@ -17,7 +18,7 @@ import type { Replica } from '../state/replica.js';
 import { confirmingRound, isServing } from './read-lease.js';
 import type { Reads } from './reads.js';
 
-/** Who asked, and what it was told. */
+/** A pause request and the positions that were reported for it. */
 interface Told {
   controller: string;
   requestId: number;
@@ -25,16 +26,20 @@ interface Told {
   items: { replica: Replica; leader: Leader; position: MarkedPosition }[];
 }
 
-/** Answers that are complete are sent with the next tick: they are made outside of the machine's steps. */
+/**
+ * A confirmation in progress. It completes outside the state machine's steps, so the response is sent on the
+ * next tick.
+ */
 interface Vouching {
   told: Told;
-  /** So many partitions have not settled yet. */
+  /** Number of partitions that are not yet confirmed or rejected. */
   open: number;
   refused: string;
 }
 
 const waitingMax = 10_000;
 
+/** Pauses writes for a consistent cut and confirms the reported positions. */
 export class WriteHold {
   private told: Told | null = null;
   private vouching: Vouching[] = [];
@@ -98,7 +103,7 @@ export class WriteHold {
         answer: () => settle(''),
         refuse: settle,
       });
-      // Leases are kept up for readers.
+      // Only client reads should keep the lease renewed.
       leader.readAt = readAt;
     }
   }
@@ -108,7 +113,7 @@ export class WriteHold {
   }
 
   tick(): void {
-    // The controller may be gone: nobody waits for it any longer than this.
+    // The controller may have failed, so the pause ends at its deadline.
     if (this.told !== null && this.context.now >= this.told.until) this.release();
     if (this.vouching.length === 0) return;
     const settled = this.vouching.filter(({ open }) => open === 0);
@@ -125,7 +130,7 @@ export class WriteHold {
     for (const run of waiting) this.context.answer(run);
   }
 
-  /** `run` is called when writes are taken again. False if too many wait. */
+  /** Calls `run` when writes resume. Returns false if writes are not paused or too many are waiting. */
   wait(run: () => void): boolean {
     const waiting = this.context.heldWrites;
     if (waiting === null || waiting.length >= waitingMax) return false;

@@ -1,32 +1,36 @@
 /**
- * How many bytes of large values one worker may have on their way to a majority of disks. Nobody knows what
- * disks, network and processors take; but where more is under way than they take, each write takes longer. So
- * the window follows the time that commits need: it begins small and grows with each that was in time, by
- * less from the first on that was late; and each time that one is late it shrinks by half. What is beyond it
- * waits with its sender.
+ * Congestion window that limits how many bytes of large values a worker may have uncommitted. The capacity of
+ * disks, network and CPUs is unknown, but exceeding it increases write latency. The window therefore follows
+ * commit latency: it starts small, grows with each timely commit (more slowly after the first late one), and
+ * halves on a late commit. Writes beyond the window wait at their sender.
  */
 
-/** One of the largest values by default. */
+/** Minimum window: one value of the default maximum size. */
 const bytesMin = 1024 * 1024;
-/** Two: one is synced while the next is sent. */
+/** Initial window: two such values, so that one is synced while the next is sent. */
 const bytesAtFirst = 2 * 1024 * 1024;
 const bytesMax = 32 * 1024 * 1024;
-/** Of each value that was committed in time: before any was late, and after. */
+/**
+ * Window growth per timely commit, as a fraction of the value's size: before and after the first late commit.
+ */
 const growth = { first: 1, later: 1 / 4 };
-/** After so long without large writes it begins anew: much may have changed. */
+/**
+ * Time without large writes after which the window is reset, in milliseconds. Conditions may have changed by
+ * then.
+ */
 const forgottenMs = 10_000;
 
 export class WriteWindow {
-  /** Under way. */
+  /** Bytes in flight. */
   private bytes = 0;
   private limit = bytesAtFirst;
   private shrunkAt = -Infinity;
   private usedAt = -Infinity;
 
-  /** `targetMs`: what a commit may take. */
+  /** @param targetMs - Commit latency above which a commit counts as late. */
   constructor(private readonly targetMs: number) {}
 
-  /** One is always let through, however large it is. */
+  /** Returns whether a write fits in the window. A single write always fits, regardless of its size. */
   hasRoomFor(bytes: number): boolean {
     return this.bytes === 0 || this.bytes + bytes <= this.limit;
   }
@@ -40,7 +44,7 @@ export class WriteWindow {
     this.bytes += bytes;
   }
 
-  /** Refused, or not counted any more: it says nothing of the disks. */
+  /** Removes a write that was rejected or is no longer tracked, without adjusting the window. */
   left(bytes: number): void {
     this.bytes -= bytes;
   }
@@ -49,7 +53,7 @@ export class WriteWindow {
     const isFull = this.bytes + bytes > this.limit;
     this.bytes -= bytes;
     if (now - beganAt <= this.targetMs) {
-      // One that is never full has nothing to tell of a larger one.
+      // Grow only a full window: an underused one gives no evidence that a larger one would work.
       if (isFull)
         this.limit = Math.min(
           bytesMax,
@@ -60,7 +64,10 @@ export class WriteWindow {
     }
   }
 
-  /** Those that began before it shrank last are late for the same reason. */
+  /**
+   * Halves the window after a late commit. Writes that started before the last reduction are ignored, because
+   * they are late for the same reason.
+   */
   late(beganAt: number, now: number): void {
     if (beganAt < this.shrunkAt) return;
     this.limit = Math.max(bytesMin, this.limit / 2);

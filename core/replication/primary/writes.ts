@@ -1,6 +1,6 @@
 /**
- * Writes: a primary evaluates them one after the other against its newest state, gives each that changes
- * something the next place in its log, and answers when a quorum holds it.
+ * The primary's write path. Writes are evaluated serially against the latest state. Each write that changes
+ * data gets the next log position and is acknowledged once a quorum has stored it.
  */
 import { assert } from '../../assert.js';
 import type { EntryContent } from '../../protocol/entry.js';
@@ -29,20 +29,25 @@ import { confirmingRound, isServing } from './read-lease.js';
 import type { Reads } from './reads.js';
 import { keyTextOf } from './reads.js';
 
-/** What the table shows for a key and an idempotency key, read in the same tick. */
+/**
+ * The table state that a write needs. It must be read in the same event loop iteration in which the write is
+ * evaluated.
+ */
 export interface Stored {
   /**
-   * The version of the row, which only a precondition asks for: without one, any stands for *there is one*.
+   * The version of the row, or null if the key does not exist. Only preconditions need the real version;
+   * otherwise it may be a placeholder that only indicates existence.
    */
   version: Version | null;
   /** Null if the write has no idempotency key. */
   idempotency: IdempotencyLookup | null;
-  /** Of all keys of a transaction; of a deletion, whether others are tied to the key. */
+  /** For a transaction, the rows of all its keys. For a delete, the key's dependents marker. */
   rows?: StoredRows;
 }
 
 type AppliedOutcome = Extract<WriteOutcome, { type: 'applied' }>;
 
+/** Evaluates writes, appends them to the log and acknowledges them on commit. */
 export class Writes {
   constructor(
     private readonly context: Context,
@@ -166,7 +171,7 @@ export class Writes {
     };
     if (operation.type === 'transaction')
       outcome.result = first === undefined ? bytesOfText(lookup.reply?.result) : entryResult(first);
-    // Without a quorum nothing is known of the first try: it may be applied.
+    // Without a quorum, the outcome must be unknown, because the first attempt may have been applied.
     const refused: WriteOutcome = { type: 'unknown', reason: 'too few replicas answer' };
     this.answerAsRead(replica, leader, seq ?? 0, outcome, done, refused);
     return true;
@@ -221,7 +226,10 @@ export class Writes {
     return entry.seq;
   }
 
-  /** An answer that adds no entry waits for what it was evaluated against, then is checked as a read is. */
+  /**
+   * Returns an outcome that adds no log entry. It waits until the state that it depends on is committed, and
+   * is then confirmed like a read.
+   */
   private answerAsRead(
     replica: Replica,
     leader: Leader,
@@ -240,7 +248,10 @@ export class Writes {
     });
   }
 
-  /** To be called when a replica, this one among them, has made more of the log durable. */
+  /**
+   * Advances the commit position. Call this whenever any replica, including this one, has made more of the
+   * log durable.
+   */
   advanceCommit(replica: Replica, leader: Leader): void {
     if (!leader.active || replica.stalled) return;
     const own = holds('commit-after-durable-here') ? replica.log.durable.lastSeq : replica.log.lastSeq;
@@ -301,7 +312,7 @@ function preconditionHolds(precondition: Precondition, current: Version | null):
   return !(matches ?? current !== null);
 }
 
-/** One byte for each character. */
+/** Converts a string to bytes, one byte per character. */
 function bytesOfText(text = ''): Uint8Array {
   return Uint8Array.from(text, (character) => character.charCodeAt(0));
 }

@@ -1,8 +1,8 @@
 /**
- * A controller fences a partition before it changes its leader: this replica promises an epoch, and follows
- * no lower one from then on. The promise goes through the log's writer, so the answer tells of all entries
- * before it. The answer waits until the read leases that this replica granted have run out or were given
- * back.
+ * Worker side of fencing. Before a controller changes a partition's leader, the replica promises a new epoch
+ * and rejects lower epochs from then on. The promise goes through the log writer, so the response reflects
+ * all entries submitted before it. The response is delayed until the read leases that this replica granted
+ * have expired or been released.
  */
 import type { ControlRequestOf, WorkerReportOf } from '../../protocol/control-message.js';
 import { holds } from '../../rules.js';
@@ -25,6 +25,7 @@ interface Fence {
 
 const fencesMax = 64;
 
+/** Handles fence requests from controllers. */
 export class Fencing {
   private fences: Fence[] = [];
 
@@ -39,7 +40,7 @@ export class Fencing {
     if (request.ringVersion < known && holds('stale-fence-refused')) {
       return this.reply(controller, request.requestId, request.epoch, [], 'knows a newer ring');
     }
-    // The controller reads the document anew, and sends the ring that explains it.
+    // On rejection, the controller reloads the ring and sends the version that justifies the epoch.
     if (!context.mayFollow(request.epoch, controller))
       return this.reply(controller, request.requestId, request.epoch, [], 'such an epoch is impossible');
     const fence: Fence = {
@@ -74,7 +75,7 @@ export class Fencing {
     return this.fences.length > 0;
   }
 
-  /** Answers the fences whose promises are durable and whose grants have run out. */
+  /** Responds to the fences whose promises are durable and whose granted leases have expired. */
   settle(): void {
     const { now, quietUntil } = this.context;
     this.fences = this.fences.filter((fence) => {
@@ -119,8 +120,9 @@ export class Fencing {
 }
 
 /**
- * A replica that was emptied because its log was corrupt says nothing until it is filled again. One of a
- * partition without a configuration may speak: it had nothing that counts.
+ * Returns whether a replica must not respond to fences or lead, because its corrupt log was discarded and it
+ * has not been rebuilt yet. A partition without a configuration is exempt, because it has no committed data
+ * to lose.
  */
 export function isSilenced({ ring }: Context, { lostLog, partition }: Replica): boolean {
   return lostLog && ring?.partitions[partition]?.epoch !== 0 && holds('emptied-is-silent');

@@ -1,7 +1,7 @@
 /**
- * A planned move, seen from the primary: it pauses new writes, waits until the target's log is as long as
- * its own, stops reading and releases its leases; then it is fenced like any other. If nothing comes of it
- * in time, it goes on.
+ * Primary side of a handover. The primary pauses new writes, waits until the target has its whole log, stops
+ * serving reads and releases its read leases. It is then fenced as in a failover. If the handover times out,
+ * it resumes serving.
  */
 import type { ControlRequestOf } from '../../protocol/control-message.js';
 import { sameIdentity } from '../../ring/ring-record.js';
@@ -10,6 +10,7 @@ import type { WritePause, Leader } from '../state/leader.js';
 import { isServing } from '../primary/read-lease.js';
 import type { Replica } from '../state/replica.js';
 
+/** Handles `pauseWrites` and `resumeWrites` requests. */
 export class Handover {
   constructor(private readonly context: Context) {}
 
@@ -51,7 +52,10 @@ export class Handover {
     this.answer(pause.controller, pause.requestId, { partition, epoch: leader.epoch, lastSeq: 0, refused });
   }
 
-  /** Tells the controller when the target holds everything. */
+  /**
+   * Releases the read leases and notifies the controller, once all entries are committed and the target has
+   * them.
+   */
   tellIfCaughtUp(replica: Replica, leader: Leader, pause: WritePause): void {
     if (
       pause.told ||

@@ -1,6 +1,6 @@
 /**
- * How a replica begins and ceases to lead. A controller's request starts an attempt, and the ring record
- * makes it true. A higher promise, a newer record or a failure of the own disk ends it.
+ * Starts and ends the leadership of a replica. A controller's `lead` command makes it a leader, and the ring
+ * confirms it as primary. It steps down on a higher promise, a newer configuration or a failed local write.
  */
 import type { ControlRequestOf, WorkerReportOf } from '../../protocol/control-message.js';
 import { changedKeys } from '../../protocol/entry-changes.js';
@@ -26,6 +26,7 @@ import { notApplied } from '../primary/admission.js';
 type LeadingItem = WorkerReportOf<'leading'>['items'][number];
 type LeadItem = ControlRequestOf<'lead'>['items'][number];
 
+/** Manages the leader state of replicas, and resolves the writes that were in flight at a step-down. */
 export class Leadership {
   constructor(
     private readonly context: Context,
@@ -96,7 +97,7 @@ export class Leadership {
       progress: 0,
     };
     setConfiguration(leader, this.context.self.id, { voters, learners: [] }, startSeq, this.context.now);
-    // Epochs in which nothing was written are dropped: attempts that fail for hours would pile up.
+    // Drop epochs without entries, which would otherwise accumulate during repeated failed reconfigurations.
     const written = replica.log.epochStarts.filter(({ firstSeq }) => firstSeq < startSeq);
     const epochStarts = [...written.slice(1 - epochStartsMax), { epoch, firstSeq: startSeq }];
     replica.leader = leader;
@@ -124,7 +125,7 @@ export class Leadership {
     });
   }
 
-  /** Tells the controller how far the attempt has come. */
+  /** Reports the progress of a pending reconfiguration to the controller. */
   attemptProgressed(replica: Replica, leader: Leader): void {
     const { controller, requestId } = leader.order;
     this.reportItems(controller, requestId, leader.epoch, [this.progressItem(replica, leader)]);
@@ -144,7 +145,10 @@ export class Leadership {
     this.context.report(controller, { type: 'leading', requestId, epoch, storeId, bootCount, items });
   }
 
-  /** The ring record names this configuration: everything it holds is committed, and it serves. */
+  /**
+   * Starts serving after the ring has confirmed this configuration. All entries from earlier epochs are now
+   * committed.
+   */
   activate(replica: Replica, leader: Leader, record: PartitionRecord): void {
     leader.active = true;
     this.context.measured.epochsServed += 1;
@@ -161,7 +165,7 @@ export class Leadership {
     this.context.logEvent('serving', { partition, epoch: leader.epoch, lastSeq: replica.log.lastSeq });
   }
 
-  /** Voters or learners changed within the epoch. */
+  /** Applies a change of voters or learners within the epoch. */
   configure(replica: Replica, leader: Leader, record: PartitionRecord): void {
     const nextSeq = replica.log.lastSeq + 1;
     const gone = setConfiguration(leader, this.context.self.id, record, nextSeq, this.context.now);
@@ -171,7 +175,10 @@ export class Leadership {
     for (const progress of leader.peers.values()) progress.sentAt = -Infinity;
   }
 
-  /** May it serve: the record names this very run of this store, and nothing higher was promised. */
+  /**
+   * Returns whether the replica may serve: the ring lists this boot of this local store as primary, the log
+   * is synced in that epoch, no append has failed in it, and no higher epoch was promised.
+   */
   isNamed(replica: Replica, record: PartitionRecord): boolean {
     const { self } = this.context;
     if (record.primary.id !== self.id || record.primary.storeId !== self.storeId) return false;
@@ -182,7 +189,10 @@ export class Leadership {
     return replica.promisedEpoch <= record.epoch || !holds('fenced-primary-stops');
   }
 
-  /** Only with its rule broken: a primary that restarted goes on as if nothing had happened. */
+  /**
+   * Resumes leadership without a reconfiguration. This is unsafe, and is reachable only when a mutation test
+   * disables a safety rule.
+   */
   resume(replica: Replica, record: PartitionRecord): void {
     const start = replica.log.epochStarts.find(({ epoch }) => epoch === record.epoch);
     this.start(replica, record.epoch, record.voters, { controller: '', requestId: 0 });
@@ -191,7 +201,10 @@ export class Leadership {
     Object.assign(leader, { ready: true, startSeq: start?.firstSeq ?? leader.startSeq });
   }
 
-  /** The outcome of writes that were handed out is unknown until a later configuration shows it. */
+  /**
+   * Ends the replica's leadership. Writes that were already submitted to the log remain unresolved until a
+   * later configuration determines their outcome.
+   */
   stepDown(replica: Replica, reason: string): void {
     const { leader } = replica;
     if (leader === null) return;
@@ -214,13 +227,18 @@ export class Leadership {
     this.context.logEvent('stepped down', { partition, epoch: leader.epoch, reason });
   }
 
-  /** Entries that no log and no stream was handed are forgotten: their writes were not applied. */
+  /**
+   * Discards entries that were never submitted to the log or sent to a peer. Their writes were not applied.
+   */
   private dropUnlogged(replica: Replica, leader: Leader): void {
     if (leader.loggedSeq >= replica.log.lastSeq) return;
     replica.log.truncate(leader.loggedSeq);
   }
 
-  /** Answers writes whose outcome the record's configuration shows, once this replica is in sync with it. */
+  /**
+   * Resolves writes from earlier epochs once this replica is synced with the ring's configuration. Writes
+   * that time out first get an unknown outcome.
+   */
   resolve(replica: Replica, record: PartitionRecord): void {
     if (replica.unresolved.length === 0) return;
     const { syncedEpoch } = replica.log.durable;
@@ -255,7 +273,7 @@ export class Leadership {
     this.context.answer(() => done(outcome));
   }
 
-  /** The record names this store neither voter nor learner. */
+  /** Returns whether the configuration lists this local store as neither voter nor learner. */
   isIdle(record: PartitionRecord, self: Identity): boolean {
     return !hasIdentity(record.voters, self) && !hasIdentity(record.learners, self);
   }

@@ -1,6 +1,4 @@
-/**
- * Removing the replica that a record leaves out: the log forgets first, then the table; the promise stays.
- */
+/** Deletes a replica that the ring excludes: first its log, then its table rows. The promise is retained. */
 import type { PartitionRecord } from '../../ring/ring-record.js';
 import { holds } from '../../rules.js';
 import type { Context } from '../state/context.js';
@@ -9,7 +7,7 @@ import type { Replica } from '../state/replica.js';
 export class ReplicaRemoval {
   constructor(private readonly context: Context) {}
 
-  /** The ring leaves this replica out, at or above its promise. */
+  /** Deletes a replica. `record` must exclude it, and its epoch must be at or above the replica's promise. */
   remove(replica: Replica, record: PartitionRecord): void {
     const { context } = this;
     const { partition } = replica;

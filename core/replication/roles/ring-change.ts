@@ -1,6 +1,6 @@
 /**
- * Brings the replicas in line with a newer ring, which alone makes configurations true: they begin to serve,
- * learn of other voters, step down, or are deleted.
+ * Reconciles the replicas with a newer ring, the only source of valid configurations. A replica may start
+ * serving, update its voters and learners, step down, or be deleted.
  */
 import type { ControlRequestOf } from '../../protocol/control-message.js';
 import { WireError } from '../../protocol/wire.js';
@@ -25,7 +25,8 @@ export class RingChange {
   ) {}
 
   /**
-   * Takes over a ring if it is newer than the one known. The controller also confirms the addresses in it.
+   * Adopts a ring if it is newer than the current one. A ring from the controller also confirms the peer
+   * addresses in it.
    */
   offer(payload: Uint8Array, from: 'controller' | 'peer'): void {
     let ring: RingRecord;
@@ -38,7 +39,7 @@ export class RingChange {
     const { context } = this;
     if (ring.clusterId !== context.clusterId) return context.logEvent('ring of another cluster', {});
     const known = context.ring?.version ?? 0;
-    // A controller is believed without a look at the own clock, which may be wrong.
+    // A controller's ring is validated without the local wall clock, which may be wrong.
     const wall = from === 'controller' ? 0 : context.wall;
     const highest = context.ring === null ? 0 : highestCount(context.ring);
     if (!context.isPossible(highestCount(ring), highest, from, wall)) return;
@@ -71,7 +72,8 @@ export class RingChange {
   }
 
   /**
-   * Level-triggered: brings one replica in line with the ring. Called again whenever the replica has moved.
+   * Reconciles one replica with the ring. This is level-triggered, and is called again whenever the replica's
+   * state changes.
    */
   review(replica: Replica): void {
     const record = this.context.ring?.partitions[replica.partition];
@@ -91,14 +93,14 @@ export class RingChange {
       if (!leader.active) this.leadership.activate(replica, leader, record);
       else if (differs(leader, record)) this.leadership.configure(replica, leader, record);
     }
-    // A learner that was given up has rows of its copy left, which nobody needs.
+    // An aborted learner may have left staged snapshot rows, which can be deleted without a command.
     if (holdsNothing(replica) ? replica.stagedRows : !holds('delete-by-order'))
       this.deleteIfLeftOut(replica, record);
   }
 
   /**
-   * A stored ring or a peer's word is no reason to delete what may be the last copy: the controller gives the
-   * order, once a quorum of the others is in sync.
+   * Deletes replicas on the controller's command, which it sends once a quorum of the other replicas is in
+   * sync. A stored ring or one from a peer is not sufficient, because the replica might be the last one.
    */
   deleteOrdered(items: ControlRequestOf<'remove'>['items']): void {
     for (const { partition, epoch } of items) {
@@ -111,8 +113,9 @@ export class RingChange {
   }
 
   /**
-   * The primary has said that nothing committed is here alone, as after a loss that was accepted while this
-   * disk was away. It is asked first, and the next order finds the answer.
+   * Returns whether the primary has confirmed that it has all committed entries of this replica. It may not,
+   * if an unsafe recovery took place while this disk was unavailable. The first call queries the primary and
+   * returns false; a later command uses the response.
    */
   private isSpare(replica: Replica, { epoch, primary }: PartitionRecord): boolean {
     const { partition, shared } = replica;

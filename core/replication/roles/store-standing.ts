@@ -1,9 +1,12 @@
 /**
- * Whether this worker's store may vote: acknowledge, grant leases, answer fences, lead. A disk may have come
- * back as an older image of itself, and nothing on it says so. So a store that was just opened has no vote
- * until somebody who knows better has compared it: a controller that has read the ring document since, or for
- * one partition all of its other voters. One that is found to be an older image, or to come from a copy of
- * the cluster, stays without a vote until its controller orders what becomes of it.
+ * Decides whether this worker's local store may vote, that is, acknowledge entries, grant read leases,
+ * respond to fences and lead.
+ *
+ * A disk may have been rolled back to an earlier state, which cannot be detected from its content. A newly
+ * opened local store therefore cannot vote until it has been verified, either by a controller that has read
+ * the ring since, or, for a single partition, by all other voters of that partition. A local store that is
+ * stale or comes from a clone of the cluster remains ineligible until the controller decides what to do with
+ * it.
  */
 import { putAsideMax } from '../../protocol/control-message.js';
 import type { ControlRequestOf, WorkerReportOf } from '../../protocol/control-message.js';
@@ -16,25 +19,29 @@ import { holds } from '../../rules.js';
 import type { Context } from '../state/context.js';
 import type { Replica } from '../state/replica.js';
 
+/** Tracks the vote eligibility of the local store. */
 export class StoreStanding {
   private runs: readonly StoreRun[] = [];
-  /** Where it was confirmed before this run. */
+  /** The deployment ID under which a controller last confirmed the local store. */
   private home = '';
   private isVouched = false;
-  /** Why the store cannot be believed; '' if nothing speaks against it. */
+  /** Why the local store is distrusted, or '' if it is not. */
   doubt = '';
-  /** Why another store has to take its place, though all that it says can be believed; '' if none has to. */
+  /** Why the local store must be replaced although it is still trusted, or '' if it need not be. */
   private defect = '';
   /** Why the store must be replaced once every partition can do without its vote; '' if it need not. */
   private retirement = '';
-  /** It may hold what no other store has: it is never deleted, whoever orders it to be given up. */
+  /**
+   * True if it may hold the only copy of some data. If it is quarantined, its files are then never deleted
+   * automatically.
+   */
   private mayBeOnlyCopy = false;
-  /** Of partitions that began anew after a loss was accepted: the last epoch before. */
+  /** For each partition that was reset by an unsafe recovery, the last epoch before the reset. */
   private readonly losses = new Map<number, number>();
 
   constructor(
     private readonly context: Context,
-    /** Durable position of the log. */
+    /** Returns the durable position of the local store. */
     private readonly position: () => number,
   ) {}
 
@@ -43,7 +50,7 @@ export class StoreStanding {
     this.home = home;
   }
 
-  /** A controller stands for what the store holds. */
+  /** True if a controller has verified the local store and it is not distrusted. */
   get isConfirmed(): boolean {
     return (this.isVouched && this.doubt === '') || !holds('no-vote-until-compared');
   }
@@ -54,12 +61,14 @@ export class StoreStanding {
     return this.isVouched || this.isComparedByVoters(partition);
   }
 
-  /** Returns whether every other voter has confirmed that this run matches what it knows of the store. */
+  /**
+   * Returns whether every other voter has confirmed that this boot matches its records of the local store.
+   */
   private isComparedByVoters(partition: number): boolean {
     const { ring, self, peers } = this.context;
     const voters = ring?.partitions[partition]?.voters ?? [];
     const isVoter = voters.some(({ id, storeId }) => id === self.id && storeId === self.storeId);
-    // A voter without others has nobody but the controller who could know better.
+    // A sole voter can be verified only by the controller.
     if (!isVoter || voters.length === 1) return false;
     return voters.every(({ id, storeId }) => {
       const peer = peers.get(id);
@@ -67,7 +76,7 @@ export class StoreStanding {
     });
   }
 
-  /** An order is for this very run of this store. */
+  /** Returns whether a command addresses the current boot of this local store. */
   isMeant({ storeId, runId }: { storeId: string; runId: string }): boolean {
     const { self } = this.context;
     return storeId === self.storeId && runId === self.runId;
@@ -88,7 +97,10 @@ export class StoreStanding {
     else if (peer !== undefined) peer.hasCompared = true;
   }
 
-  /** Nobody has newer states of these stores, the own one among them. */
+  /**
+   * Accepts these boots as the latest state of their local stores, after an unsafe recovery. The list may
+   * include this worker's own.
+   */
   believe(stores: ControlRequestOf<'believe'>['stores']): void {
     const { context } = this;
     for (const { position, ...run } of stores) {
@@ -114,7 +126,10 @@ export class StoreStanding {
     this.home = home;
   }
 
-  /** The newest run of this very store that a peer remembers. */
+  /**
+   * Checks the latest boot that a peer has recorded for this local store, and distrusts the store if it lacks
+   * that boot.
+   */
   remembered(peer: WorkerId, run: Omit<PeerRun, 'id'>): void {
     if (run.storeId !== this.context.self.storeId || !holds('boot-count-remembered')) return;
     if (!isRunOf(run, this.runs)) this.distrust(`${peer} remembers a newer run of it`);
@@ -127,8 +142,8 @@ export class StoreStanding {
   }
 
   /**
-   * No copy of a partition can mend it. It goes on, since it may be needed, until the others hold everything
-   * and the controller orders it to be given up.
+   * Records a defect that no snapshot can repair. The local store stays in use, because it may be needed,
+   * until the other workers have all its data and the controller orders its quarantine.
    */
   breaks(defect: string): void {
     if (this.defect !== '') return;
@@ -160,34 +175,39 @@ export class StoreStanding {
   }
 
   /**
-   * It was away when the partition began anew. After a start a disk does not know how much of the end of its
-   * log was committed: here all of it may be.
+   * Returns whether the replica missed an unsafe recovery of its partition. After a restart, a replica does
+   * not know how much of its log tail was committed, so the whole log must be treated as committed.
    */
   private isOfBefore({ partition, log }: Replica): boolean {
     const hasBegun = (this.context.ring?.partitions[partition]?.epoch ?? 0) > 0;
     return hasBegun && log.syncedEpoch <= (this.losses.get(partition) ?? 0);
   }
 
-  /** By the controller's order. */
+  /** Quarantines the local store and stops the worker, on the controller's command. */
   giveUp(reason: string): void {
     const isKept = this.mayBeOnlyCopy || this.isFromElsewhere;
     this.context.stop(`the controller orders this store to be given up: ${reason}`, isKept);
   }
 
-  /** Whatever else speaks against it, what was written there is not here. */
+  /**
+   * True if the local store was last confirmed in another deployment. Data written there does not exist in
+   * this cluster, whatever the reason for the quarantine.
+   */
   private get isFromElsewhere(): boolean {
     const home = homeOfRun(this.context.self.runId);
     return home !== '' && this.home !== '' && home !== this.home;
   }
 
-  /** By the controller's order, which may come twice. */
+  /**
+   * Deletes quarantined files on the controller's command, unless they are retained for review. Idempotent.
+   */
   deletePutAside(number: number): void {
     const { context } = this;
     const found = context.diskPressure.putAside.find((store) => store.number === number);
     if (found === undefined || found.isKept) return;
     context.logEvent('files put aside are deleted: the disk lacks room', { number, bytes: found.bytes });
     context.emit({ type: 'deletePutAside', number });
-    // What did not fit may fit now.
+    // A snapshot that did not fit may fit now.
     for (const replica of context.replicas.values()) replica.copyRestUntil = -Infinity;
   }
 
@@ -196,7 +216,7 @@ export class StoreStanding {
     return diskPressure.isHigh || [...replicas.values()].some(({ copyRestUntil }) => now < copyRestUntil);
   }
 
-  /** For other workers. */
+  /** Builds the report on this local store that is sent to peers. */
   ownStore(): PeerMessageOf<'ownStore'> {
     const { storeId, runId } = this.context.self;
     return { type: 'ownStore', storeId, runId, position: this.position(), runs: [...this.runs] };

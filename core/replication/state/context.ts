@@ -1,6 +1,6 @@
 /**
- * What the parts of the replica machine share: who this worker is, the time of the step, the ring, the
- * replicas, and the list of effects that the step leaves behind. No part keeps state elsewhere.
+ * State shared by the components of the replica state machine: the worker's identity, the time of the current
+ * step, the ring, the replicas, and the effects that the step produces.
  */
 import type { ConfigurationKind } from '../../protocol/configuration-kind.js';
 import { assert } from '../../assert.js';
@@ -24,20 +24,25 @@ import { PeerMemory } from './peer-memory.js';
 import type { Replica } from './replica.js';
 import { newReplica, resetToDurable } from './replica.js';
 
+/** A reading of both clocks. */
 export interface Instant {
-  /** Monotonic milliseconds. */
+  /** Monotonic time, in milliseconds. */
   now: number;
-  /** Milliseconds since 1970; may jump. */
+  /** Wall clock time, in milliseconds since the Unix epoch. It may jump. */
   wall: number;
 }
 
+/** The state of one connected peer. */
 export interface PeerState {
   run: PeerRun;
-  /** The run is remembered: not before it has voted, since an older image of a disk has no vote. */
+  /**
+   * True if the peer's boot has been recorded. That happens only after it has voted, because a stale disk
+   * cannot vote.
+   */
   isRemembered: boolean;
-  /** It was told what this worker makes of its store. */
+  /** True if this worker has sent the result of verifying the peer's local store. */
   isCompared: boolean;
-  /** It finds nothing wrong with this worker's store. */
+  /** True if the peer has verified this worker's local store and found no problem. */
   hasCompared: boolean;
   /** The position of this worker's store that was last sent to the peer; -1 if none was. */
   toldPosition: number;
@@ -45,24 +50,26 @@ export interface PeerState {
   distrusted: boolean;
   heardAt: number;
   clock: PeerClock;
-  /** What it is sent of logs at once. */
+  /** Flow control for log data sent to the peer. */
   share: StreamShare;
-  /** The own ring names it, or there is none yet. */
+  /** True if this worker's ring lists the peer, or if this worker has no ring yet. */
   isMember: boolean;
 }
 
+/** The state of one controller connection. */
 export interface ControllerState {
-  /** Versions of the replicas' reports that this controller has seen. */
+  /** The `reportVersion` last sent to this controller, by partition. */
   reported: Map<number, number>;
   full: boolean;
-  /** What it was told last of the store; '' if nothing. */
+  /** Summary of the last local store report sent, or '' if there was none. */
   toldOfStore: string;
-  /** It accepts reports of rejected configuration. */
+  /** True if the controller accepts reports of rejected configuration. */
   takesConfiguration: boolean;
   /** The rejected kinds that were last reported to it, joined by commas; null before the first report. */
   reportedConfiguration: string | null;
 }
 
+/** The identity of this worker, its local store and its current boot. */
 export interface Self extends PrimaryIdentity {
   runId: string;
 }
@@ -74,10 +81,11 @@ export class Context {
   rejectedConfiguration: (() => ConfigurationKind[]) | null = null;
   now = 0;
   wall = 0;
-  /** Of all the time up to this step, that in which the process was awake. */
+  /** Total time up to this step during which the process was not paused, in milliseconds. */
   awakeMs = 0;
   /**
-   * Time of the step before: for the test build, which checks a lease before the read instead of after it.
+   * Time of the previous step. Used only by the mutation test that checks a lease before the read instead of
+   * after it.
    */
   earlier = 0;
   effects: Effect[] = [];
@@ -91,37 +99,37 @@ export class Context {
   readonly peerClocks = new PeerClocks();
   readonly controllers = new Map<string, ControllerState>();
   readonly deleted = new Set<number>();
-  /** The tables lag so far behind the logs that nothing new is taken, looked at in every tick. */
+  /** True if the table lags so far behind the log that new entries are rejected. Updated on ticks. */
   lagging = false;
-  /** Of entries that came into memory since that was looked at; Infinity asks for a count of all. */
+  /** Bytes of entries added to memory since the lag was last measured. Infinity forces a full recount. */
   takenBytes = Infinity;
   leaving = false;
-  /** What waits until writes are taken again, see `write-hold.ts`; null while they are. */
+  /** Callbacks waiting for writes to resume, or null if writes are not paused. See `write-hold.ts`. */
   heldWrites: (() => void)[] | null = null;
-  /** What gives the right to answer reads here. */
+  /** The read mode of this worker. */
   reads: ReadRight = 'lease';
   stopped = false;
-  /** What waits to be sent to a peer. */
+  /** Returns the size of a peer's send queue, in bytes. */
   queuedTo: (peer: WorkerId) => number = () => 0;
   /**
-   * The addresses in the ring are those of this cluster. Of a store that comes from elsewhere, a copy, they
-   * lead to the original until the own controller has spoken.
+   * True if the addresses in the ring are known to belong to this cluster. In a clone, they point to the
+   * original cluster until the clone's controller has sent a ring.
    */
   addressesKnown = false;
-  /** Before this no fence is answered: grants that were forgotten at the restart may still run. */
+  /** No fence is answered before this time, because leases granted before the restart may still be valid. */
   quietUntil = 0;
-  /** Only grants for requests sent after this count: the clocks were found apart then. */
+  /** Time of the last clock anomaly. Only leases requested after it are valid. */
   leasesFrom = -Infinity;
   copyCounter = 0;
-  /** Full copies that this worker is sending, of all partitions. */
+  /** Number of snapshot transfers that this worker is sending, across all partitions. */
   copiesSent = 0;
   private readonly loggedAt = new Map<string, number>();
-  /** By what they tell. */
+  /** Commands that could not be written and must be retried, keyed by `factIn`. */
   private readonly unwritten = new Map<string, LogCommand>();
   readonly diskPressure = new DiskPressure(this);
   readonly rowCache: RowCache;
   readonly standing: StoreStanding;
-  /** Leaders with something to hand out. */
+  /** Replicas whose leaders have something to write or send at the next flush. */
   dirty: Replica[] = [];
 
   constructor(
@@ -169,13 +177,13 @@ export class Context {
     this.dirty.push(replica);
   }
 
-  /** An entry is in memory from now on, and soon on the disk. */
+  /** Accounts for an entry that was added to memory and will soon be written to disk. */
   took(entry: Entry): void {
     this.takenBytes += entry.bytes.length;
     this.diskPressure.took(entry.bytes.length);
   }
 
-  /** The store is put aside. */
+  /** Stops the machine and requests the quarantine of the local store. */
   stop(reason: string, isKept: boolean): void {
     this.stopped = true;
     this.effects.push({ type: 'stop', reason, isKept });
@@ -195,7 +203,10 @@ export class Context {
     return this.ring === null || partition < this.ring.partitionCount;
   }
 
-  /** One that a ring or its replicas could follow; else it is refused, and that is told. */
+  /**
+   * Returns whether an epoch is plausible, given the ring and the replicas' promises. An out-of-range epoch
+   * is counted and logged.
+   */
   mayFollow(epoch: number, from: string): boolean {
     let known = this.ring?.epochCounter ?? 0;
     for (const { promisedEpoch } of this.replicas.values()) known = Math.max(known, promisedEpoch);
@@ -209,7 +220,9 @@ export class Context {
     return false;
   }
 
-  /** For what others may cause as often as they like. */
+  /**
+   * Logs a message at most once per minute. Use this for events that other processes can trigger at any rate.
+   */
   logSeldom(message: string, fields: Record<string, string | number | boolean>): void {
     if (this.now - (this.loggedAt.get(message) ?? -Infinity) < seldomMs) return;
     this.loggedAt.set(message, this.now);
@@ -221,7 +234,8 @@ export class Context {
   }
 
   /**
-   * Hands a command of one replica to the log's writer. A failure puts the replica's memory back to the disk.
+   * Submits a replica's command to the log writer. On failure, the replica stalls until its pending commands
+   * complete, and its in-memory state is then reset to the durable state.
    */
   persist(
     replica: Replica,
@@ -254,7 +268,8 @@ export class Context {
   }
 
   /**
-   * A command whose outcome nothing waits for. What the next start has to know is written once it can be.
+   * Submits a command whose result nothing waits for. If the next boot depends on it, it is retried until the
+   * disk accepts it.
    */
   submit(command: LogCommand, onDiskFull: () => void = () => undefined): void {
     const fact = factIn(command);
@@ -268,7 +283,10 @@ export class Context {
     this.emit({ type: 'log', command, done });
   }
 
-  /** To be called in every tick: the disk, or a lock on the file, did not let these in. */
+  /**
+   * Resubmits the commands that failed because the disk was full or the file was locked. Called on every
+   * tick.
+   */
   submitUnwritten(): void {
     if (this.unwritten.size === 0 || this.diskPressure.needsProbe) return;
     const commands = [...this.unwritten.values()];
@@ -281,7 +299,10 @@ export class Context {
   }
 }
 
-/** What the command tells the next start, of which the newest counts; '' if it does without it. */
+/**
+ * Returns the key of the setting that a command persists for the next boot, of which only the latest value
+ * matters. Returns '' if the next boot does not need the command.
+ */
 function factIn(command: LogCommand): string {
   switch (command.type) {
     case 'peerRun':

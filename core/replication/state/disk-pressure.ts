@@ -1,18 +1,18 @@
 /**
- * Room on the disks, here and at the peers: a write that too few of them could hold is refused before it is
- * handed out to any.
+ * Tracks free disk space on this worker and its peers. A write that too few replicas could store is rejected
+ * before it is sent to any of them.
  *
- *   enough --less than the reserve--> little --less than half of it, or a write found none--> none
+ *   enough --below the reserve--> little --below half of the reserve, or a write failed--> none
  *
- * With little room only deletions are taken, by the disks that they need: they make room again. The rest of
- * the reserve is for promises, syncs, and what is in the log already, so that the partitions of a full disk
- * can still be handed over, and go on being read.
+ * At level `little`, only deletes are accepted, because they free space, and they are sent only to the disks
+ * that their quorum needs. The rest of the reserve is for promises, syncs and entries already in the log, so
+ * that the partitions on a full disk can still be read and handed over.
  *
- * A file that another process has locked for longer than a moment takes nothing either, and is treated alike:
- * others take over what they can until it takes writes again.
+ * A database file that another process keeps locked is treated like a full disk: other workers take over what
+ * they can until it is writable again.
  *
- * What is empty inside the files of a store counts as room, each file for itself; but a part of the reserve
- * has to be free on the disk, since all is written ahead first.
+ * Free pages inside a database file count as space for that file only. Part of the reserve must be free on
+ * the file system, because every write goes to the WAL first.
  */
 import type { WorkerId } from '../../ring/ring-record.js';
 import { commitQuorum } from '../../ring/ring-record.js';
@@ -21,7 +21,7 @@ import type { PeerMessage } from '../../protocol/peer-message.js';
 import type { PutAsideStore } from '../../protocol/put-aside.js';
 import type { Leader } from './leader.js';
 
-/** What it needs of its worker. */
+/** The parts of `Context` that `DiskPressure` uses. */
 interface Dependencies {
   readonly now: number;
   readonly limits: Limits;
@@ -33,95 +33,123 @@ interface Dependencies {
 
 type Level = 'enough' | 'little' | 'none';
 
-/** The reserve of a small disk is no more than this part of it. */
+/** Maximum fraction of a disk that is reserved. It limits the reserve on small disks. */
 const reserveShareMax = 0.05;
-/** Of the reserve: what deletions leave alone for the log, and what has to be free outside of the files. */
+/**
+ * Fractions of the reserve: the part that deletes must leave for the log (`keptShare`), and the part that
+ * must be free outside the database files (`outsideShare`).
+ */
 const keptShare = 0.5;
 const outsideShare = 0.25;
-/** Room has to come back to this many times a bound: else it would come and go with every checkpoint. */
+/**
+ * Hysteresis: free space must recover to this multiple of a threshold. Otherwise the level would flap with
+ * every checkpoint.
+ */
 const enoughAgain = 1.5;
 /**
- * Of the reserve: new values are refused where the log has less, and taken again where it has so much. A
- * table that has grown for long leaves just the reserve, whatever is deleted from it.
+ * Thresholds for the log's free space, as fractions of the reserve: new values are rejected below `least` and
+ * accepted again at `again`. Both are below 1, because a table that has grown to its limit leaves only the
+ * reserve, however much is deleted from it.
  */
 const logShare = { least: 0.75, again: 0.85 };
-/** With less than this many times the reserve the table takes at once what would else count as missing. */
+/**
+ * Below this multiple of the reserve, entries are applied immediately, because unapplied entries count
+ * against free space.
+ */
 const scarce = 2;
-/** What the files need for each byte of an entry. */
+/** Estimated disk usage per byte of entry, in the log and in the table. */
 const logBytesPerEntryByte = 1.25;
 const tableBytesPerEntryByte = 1.5;
-/** Of the disk: what the log may keep for workers that are away. They get copies instead. */
+/**
+ * Maximum fraction of the disk that the log may retain for unavailable workers. Beyond it, they receive
+ * snapshots.
+ */
 const logShareMax = 0.125;
-/** A write waits for so long before the disks that have little room get it too. */
+/**
+ * How long a write may wait for its quorum before it is also sent to peers that are low on space, in
+ * milliseconds.
+ */
 const spareMs = 300;
-/** One transaction of the table may write this part of what is free ahead of the file, or this much. */
+/**
+ * Fraction of the free space that one table transaction may write to the WAL, subject to
+ * `transactionBytesLeast`.
+ */
 const transactionShare = 0.25;
 const transactionBytesLeast = 1024 * 1024;
-/** How often it is told that there is no room, and how long that is believed: a message may be lost. */
+/**
+ * Interval at which low disk space is announced, in milliseconds. An announcement expires after `believedMs`,
+ * because the message that ends it may be lost.
+ */
 const tellEveryMs = 1_000;
 const believedMs = 5_000;
 
+/** Space usage inside the database files. */
 export interface SpaceInFiles {
-  /** What they can write to again. */
+  /** Reusable free space inside the table file; `emptyInLogBytes` is the same for the log file. */
   emptyInTableBytes: number;
   emptyInLogBytes: number;
-  /** Entries in the log's file that somebody may still need. */
+  /** Size of the log entries that are retained because they may still be needed. */
   keptInLogBytes: number;
 }
 
+/** A measurement of the disk and the database files on it. */
 export interface DiskSpace extends SpaceInFiles {
   freeBytes: number;
   totalBytes: number;
-  /** Beside the store, the oldest first. */
+  /** Quarantined local stores in the data directory, oldest first. */
   putAside: readonly PutAsideStore[];
 }
 
-/** New values are refused where there is less. */
+/** Returns the size of the disk reserve. New values are rejected when less space is available. */
 export function diskReserveBytes(limitBytes: number, totalBytes: number): number {
   return Math.min(limitBytes, totalBytes * reserveShareMax);
 }
 
+/** Estimates the available disk space and decides which writes can be stored. */
 export class DiskPressure {
   private level: Level = 'enough';
   private levelBeforeLock: Level = 'enough';
-  /** Why the newest write failed; null if it did not. */
+  /** Why the latest write failed, or null if it succeeded. */
   private failure: 'full' | 'locked' | null = null;
-  /** By the last measurement. */
+  /** Free space on the file system at the last measurement. */
   private freeBytes = Infinity;
   private reserveBytes = 0;
-  /** Empty space inside the files, less what they have yet to write: below zero they will grow. */
+  /** Free space inside each file, minus pending writes. A negative value means that the file will grow. */
   private emptyInLogBytes = 0;
   private emptyInTableBytes = 0;
-  /** The log keeps nothing for workers that are behind: they get copies. */
+  /** True if the log must stop retaining entries for lagging workers, which then receive snapshots. */
   isLogTooLarge = false;
   putAside: readonly PutAsideStore[] = [];
-  /** Peers that have said they lack room, and when they said so last. */
+  /** Peers that are low on disk space, with the time of their last announcement. */
   private readonly shortPeers = new Map<WorkerId, number>();
   private toldAt = -Infinity;
 
   constructor(private readonly context: Dependencies) {}
 
-  /** New values are refused here; deletions are taken unless the disk is full. */
+  /** True if new values are rejected. Deletes are still accepted unless `isFull` is true. */
   get isHigh(): boolean {
     return this.level !== 'enough';
   }
 
-  /** Not even deletions are taken. */
+  /** True if even deletes are rejected. */
   get isFull(): boolean {
     return this.level === 'none';
   }
 
-  /** Only a write that works tells that a disk which was full has room again. */
+  /** True after a failed write. Only a successful write shows that the disk is writable again. */
   get needsProbe(): boolean {
     return this.failure !== null;
   }
 
-  /** There may be room, but another process has the file. */
+  /** True if another process has locked a database file. The disk may still have free space. */
   get isLocked(): boolean {
     return this.failure === 'locked';
   }
 
-  /** Nothing is to be gathered for the table: an entry that it has not taken counts as room it will need. */
+  /**
+   * True if entries must be applied without batching delay, because unapplied entries count against free
+   * space.
+   */
   get isScarce(): boolean {
     return this.isHigh || this.tableRoomBytes < scarce * this.reserveBytes;
   }
@@ -130,17 +158,17 @@ export class DiskPressure {
     return this.freeBytes + this.emptyInLogBytes;
   }
 
-  /** What is left for the table after the log has taken what it needs. */
+  /** Space available to the table after the log's pending growth. */
   private get tableRoomBytes(): number {
     return this.freeBytes + Math.min(0, this.emptyInLogBytes) + this.emptyInTableBytes;
   }
 
-  /** That one transaction of the table may write ahead of its file. */
+  /** Maximum number of bytes that one table transaction may write to the WAL. */
   get transactionBytesMax(): number {
     return Math.max(transactionShare * this.freeBytes, transactionBytesLeast);
   }
 
-  /** `untakenBytes`: of entries that the table has yet to take. */
+  /** Records a disk measurement. `untakenBytes` is the total size of the unapplied entries. */
   measured(space: DiskSpace, untakenBytes: number): void {
     const { freeBytes, totalBytes, emptyInTableBytes, emptyInLogBytes, keptInLogBytes } = space;
     this.reserveBytes = diskReserveBytes(this.context.limits.diskReserveBytes, totalBytes);
@@ -152,25 +180,27 @@ export class DiskPressure {
     this.assess();
   }
 
-  /** Entries were taken: writes that come fast must not use the reserve up between two measurements. */
+  /**
+   * Accounts for new entries, so that a burst of writes cannot exhaust the reserve between two measurements.
+   */
   took(entryBytes: number): void {
     this.emptyInLogBytes -= logBytesPerEntryByte * entryBytes;
     this.emptyInTableBytes -= tableBytesPerEntryByte * entryBytes;
     if (Math.min(this.logRoomBytes, this.tableRoomBytes) < this.reserveBytes) this.assess();
   }
 
-  /** What the log or the table said of a write. */
+  /** Records the outcome of a write to the log or the table. */
   tried(outcome: 'done' | 'full' | 'locked'): void {
     const failure = outcome === 'done' ? null : outcome;
     if (failure === this.failure) return;
-    // A lock takes no room: after it things are as before.
+    // A lock uses no space, so continue from the level that applied before it.
     const from = this.isLocked ? this.levelBeforeLock : this.level;
     if (failure === 'locked') this.levelBeforeLock = from;
     this.failure = failure;
     this.assess(from);
   }
 
-  /** `level`: so much room there was. */
+  /** Recomputes the level. `level` is the previous level, which selects the hysteresis thresholds. */
   private assess(level = this.level): void {
     const { reserveBytes, freeBytes, logRoomBytes, tableRoomBytes } = this;
     const least = reserveBytes * (level === 'none' ? enoughAgain : 1);
@@ -198,7 +228,7 @@ export class DiskPressure {
     this.tell();
   }
 
-  /** Says again what the peers forget in time. */
+  /** Repeats the low-space announcement before it expires on the peers. */
   tick(): void {
     if (this.isHigh && this.context.now - this.toldAt >= tellEveryMs) this.tell();
   }
@@ -209,7 +239,7 @@ export class DiskPressure {
     for (const peer of context.peers.keys()) context.send(peer, { type: 'disk', full: isHigh });
   }
 
-  /** A new stream begins with room at both ends, unless one says otherwise. */
+  /** Handles a new peer connection. Both sides are assumed to have space until they announce otherwise. */
   connected(peer: WorkerId): void {
     this.shortPeers.delete(peer);
     if (this.isHigh) this.context.send(peer, { type: 'disk', full: true });
@@ -225,7 +255,7 @@ export class DiskPressure {
     return toldAt !== undefined && this.context.now - toldAt < believedMs;
   }
 
-  /** Why a write of this leader cannot be stored; '' if it can. */
+  /** Returns why a write on this leader cannot be stored, or '' if it can. */
   reasonToRefuse(leader: Leader, kind: 'put' | 'delete'): string {
     if (this.isLocked) return 'another process has locked a file of the primary';
     if (this.isFull || (this.isHigh && kind === 'put')) return 'the disk of the primary is full';
@@ -240,7 +270,10 @@ export class DiskPressure {
     return 'too few of its replicas have room on their disks';
   }
 
-  /** Entries are sent to this peer. Its last room is not spent on what the others can hold without it. */
+  /**
+   * Returns whether entries may be sent to a peer. A peer that is low on space receives them only if the
+   * quorum needs it.
+   */
   mayFill(leader: Leader, peer: WorkerId): boolean {
     if (this.shortPeers.size === 0 || !this.isShort(peer)) return true;
     const waitingSince = leader.pending[0]?.acceptedAt ?? Infinity;
@@ -248,7 +281,10 @@ export class DiskPressure {
   }
 }
 
-/** What has little room takes deletions, until it refuses one; that one is tried again now and then. */
+/**
+ * Returns whether a peer has rejected entries that it still lacks. A peer that is low on space is assumed to
+ * accept deletes until it rejects one, which is then retried periodically.
+ */
 function hasRefused(leader: Leader, peer: WorkerId): boolean {
   const progress = leader.peers.get(peer);
   return progress?.refusedEntries === true && progress.matchSeq < leader.loggedSeq;

@@ -1,7 +1,7 @@
 /**
- * What the replica machine wants done, in list order, by a shell that only executes. An effect that is
- * answered later carries `done`: the shell calls it through `ReplicaMachine.resume`, with the time of the
- * answer.
+ * Effects: the I/O that the replica state machine requests. The worker executes them in order and makes no
+ * decisions of its own. An asynchronous effect has a `done` callback, which the worker calls through
+ * `ReplicaMachine.resume` with the completion time.
  */
 import type { AccessCopy } from '../../protocol/access-copy.js';
 import type { WorkerReport } from '../../protocol/control-message.js';
@@ -11,6 +11,7 @@ import type { ReadOutcome, WriteOutcome } from '../../protocol/operation.js';
 import type { PeerMessage } from '../../protocol/peer-message.js';
 import type { Member, WorkerId } from '../../ring/ring-record.js';
 
+/** One chunk of a received snapshot, to be staged in the table file. */
 export interface StagedRows {
   number: number;
   atSeq: number;
@@ -20,7 +21,7 @@ export interface StagedRows {
 }
 
 export type Effect =
-  /** Handed to the log's one writer, in order; results come in the same order. */
+  /** Submits a command to the single log writer. Results arrive in submission order. */
   | { type: 'log'; command: LogCommand; done: (result: LogResult) => void }
   | {
       type: 'readLog';
@@ -32,7 +33,7 @@ export type Effect =
   | {
       type: 'apply';
       batches: { partition: number; entries: readonly Entry[] }[];
-      /** The newest that the ring allows in the table. */
+      /** The highest data format that the ring allows in the table. */
       dataFormat: number;
       done: (outcome: 'applied' | 'full') => void;
     }
@@ -50,23 +51,26 @@ export type Effect =
       stage: StagedRows;
       done: (outcome: 'staged' | 'full' | 'malformed') => void;
     }
-  /** `logTime`: of the newest entry that the copy holds; 0 if it does not tell. */
+  /** Installs a staged snapshot. `logTime` is the log time of its latest entry, or 0 if unknown. */
   | { type: 'installCopy'; partition: number; number: number; done: (logTime: number) => void }
   | { type: 'drop'; partition: number; done: () => void }
   | { type: 'send'; peer: WorkerId; message: PeerMessage }
   | { type: 'report'; controller: string; report: WorkerReport }
   | { type: 'connect'; members: ReadonlyMap<WorkerId, Member> }
   | { type: 'answer'; done: () => void }
-  /** Call `flush` at the end of this tick of the event loop. */
+  /** Requests a call to `flush` at the end of this event loop iteration. */
   | { type: 'flush' }
   | { type: 'note'; message: string; fields: Record<string, string | number | boolean> }
-  /** Makes it durable; one that is not what its hash says changes nothing. In the order of the effects. */
+  /** Persists an access policy, in effect order. A policy that does not match its hash is ignored. */
   | { type: 'keepAccess'; copy: AccessCopy; done: (isGood: boolean) => void }
-  /** From now on clients are let in by it. */
+  /** Starts enforcing an access policy. */
   | { type: 'adoptAccess'; copy: AccessCopy }
-  /** The files of the store that was put aside under this number. */
+  /** Deletes the files of the quarantined local store with this number. */
   | { type: 'deletePutAside'; number: number }
-  /** The process must end, its store is put aside first: for good if it may hold what no other has. */
+  /**
+   * Quarantines the local store and exits the process. If `isKept` is set, it may hold the only copy of some
+   * data, and is never deleted automatically.
+   */
   | { type: 'stop'; reason: string; isKept: boolean };
 
 export type WriteDone = (outcome: WriteOutcome) => void;

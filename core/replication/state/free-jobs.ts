@@ -1,22 +1,22 @@
 /**
- * What a primary knows of queues: which jobs nobody holds, as the newest entry of its log leaves them. So the
- * oldest of them is found without a look at those in hand before it, nor at those that wait behind it.
- * Memory has the front of a queue alone, and the rest is read when that is empty. Another leader begins with
- * nothing.
+ * The primary's cache of unclaimed jobs, as of the latest log entry. It finds the oldest unclaimed job
+ * without scanning the claimed jobs before it or the jobs after it. Only the front of a queue is cached, and
+ * more is read when that is exhausted. A new leader starts with an empty cache.
  */
 import { claimMark, isJobOf, skipDeadLetters } from '../../protocol/queue.js';
 import { holds } from '../../rules.js';
 import { QueueTails } from './queue-tails.js';
 
-/** With more, the later half is forgotten. */
+/** Maximum number of cached jobs per queue. Beyond it, the later half is evicted. */
 const knownMax = 512;
 const queuesMax = 16;
 
+/** The cached unclaimed jobs of one queue. */
 export class FreeJobs {
-  /** The texts of their keys, in order. */
+  /** The keys of the jobs, as sorted `keyText` strings. */
   private free: string[] = [];
 
-  /** `unread`: from this place on jobs were not looked at; null: all were. */
+  /** @param unread - The key from which the queue has not been read yet, or null if all of it has. */
   constructor(
     private readonly queue: string,
     private unread: string | null = queue,
@@ -26,19 +26,27 @@ export class FreeJobs {
     return this.free[0];
   }
 
-  /** Where to read on before it can be said which is the first, or that there is none; null: it can. */
+  /**
+   * The key from which the queue must be read to find its first unclaimed job, or null if no read is needed.
+   */
   get readFrom(): string | null {
     return this.free.length === 0 ? this.unread : null;
   }
 
-  /** `jobs`: in order, all that are free between {@link readFrom} and `unread`. */
+  /**
+   * Caches the result of a read. `jobs` lists, in order, all unclaimed jobs between {@link readFrom} and
+   * `unread`.
+   */
   found(jobs: string[], unread: string | null): void {
     this.free = jobs;
     this.unread = unread === null ? null : skipDeadLetters(this.queue, unread);
     this.forgetMany();
   }
 
-  /** An entry puts a key or deletes it. A claim follows the job that it writes anew, so that stays held. */
+  /**
+   * Updates the cache for a put or delete. A claim entry rewrites the job before it writes the claim record,
+   * so the job ends up claimed.
+   */
   wrote(key: string, isDelete: boolean): void {
     const isClaim = key.startsWith(claimMark);
     if (isClaim && (isDelete || !holds('one-holder-for-a-job'))) return;
@@ -58,7 +66,7 @@ export class FreeJobs {
     this.free.length = knownMax / 2;
   }
 
-  /** Of the first that is not before it. */
+  /** Returns the index of the first cached job that is not less than `job`. */
   private placeOf(job: string): number {
     const { free } = this;
     const last = free.at(-1);
@@ -73,14 +81,14 @@ export class FreeJobs {
   }
 }
 
-/** Those of one partition that somebody has asked for. */
+/** LRU cache of the recently used queues of one partition. */
 export class Queues {
   readonly tails = new QueueTails();
   private readonly byName = new Map<string, FreeJobs>();
 
   of(queue: string): FreeJobs {
     const found = this.byName.get(queue) ?? new FreeJobs(queue);
-    // The one that was asked for last comes last.
+    // Reinsert to mark the queue as most recently used.
     this.byName.delete(queue);
     this.byName.set(queue, found);
     const [oldest = ''] = this.byName.keys();

@@ -1,9 +1,13 @@
 /**
- * How much of each log stays after everybody has it: for those who watch, and for the archive when another
- * worker takes a partition up. What small logs leave of the room is for the large ones.
+ * Divides the history budget among a worker's logs. Fully replicated entries are retained for watchers, and
+ * for the log archive when another worker takes over a partition. Space that small logs do not use goes to
+ * the large ones (max-min fairness).
  */
 
-/** So many bytes of each, and all of them together are no more than `bytesMax`. */
+/**
+ * Returns the number of bytes that each log may retain so that the total does not exceed `bytesMax`, or
+ * Infinity if all logs fit.
+ */
 export function historyShare(logBytes: readonly number[], bytesMax: number): number {
   const smallestFirst = [...logBytes].sort((a, b) => a - b);
   let left = bytesMax;

@@ -1,6 +1,6 @@
 /**
- * What a replica knows as the leader of an epoch: first as an attempt, that makes a majority of logs equal to
- * its own, then, once the ring record says so, serving.
+ * The state of a replica that leads an epoch. A leader first syncs a majority of the voters with its log, and
+ * serves as primary once the ring confirms it.
  */
 import type { Entry } from '../../protocol/entry.js';
 import { scopeOf } from '../../protocol/idempotency.js';
@@ -15,19 +15,22 @@ import type { Queues } from './free-jobs.js';
 import type { RowCache, CacheGeneration } from './row-cache.js';
 
 /**
- * - unknown: nothing was heard from it in this epoch on this stream
- * - inSync: it follows, and gets entries as they come
- * - syncing: its log is being made equal to the leader's
- * - copying: it gets a copy of the table, since the leader's log does not reach back far enough
- * - distrusted: it holds less than it acknowledged, and gets nothing
+ * The replication state of a follower or learner, as seen by the leader.
+ *
+ * - `unknown`: it has not responded in this epoch on the current connection.
+ * - `inSync`: it receives new entries as they are written.
+ * - `syncing`: its log is being reconciled with the leader's.
+ * - `copying`: it is receiving a snapshot, because the leader's log no longer has the entries it needs.
+ * - `distrusted`: it has fewer entries than it acknowledged, and receives no more.
  */
 export type ProgressState = 'unknown' | 'inSync' | 'syncing' | 'copying' | 'distrusted';
 
+/** A lag sample, which measures how long a follower takes to reach a commit position. */
 export interface LagMark {
-  /** The commit position when the mark was set; 0 for none. */
+  /** The commit position when the sample was started, or 0 if there is no sample. */
   seq: number;
   setAt: number;
-  /** What the mark, or the one before it, has told; 0 while the voter is in sync. */
+  /** The lag measured by this sample or the previous one, in milliseconds. 0 while the voter is in sync. */
   lagMs: number;
 }
 
@@ -35,94 +38,111 @@ export function newLagMark(): LagMark {
   return { seq: 0, setAt: 0, lagMs: 0 };
 }
 
-/** What a leader knows of one voter or learner: `matchSeq < nextSeq` always. */
+/** The leader's replication state for one follower or learner. Invariant: `matchSeq < nextSeq`. */
 export interface Progress {
   readonly id: WorkerId;
   storeId: StoreId;
-  /** A learner's acknowledgements and leases count for nothing. */
+  /** False for a learner, whose acknowledgements and leases never count toward a quorum. */
   voter: boolean;
   state: ProgressState;
-  /** It has acknowledged everything up to here as durable, in this epoch. */
+  /** The position that it has acknowledged as durable in this epoch. */
   matchSeq: number;
-  /** The round of the newest acknowledgement that `matchSeq` is from. */
+  /** The round of the latest acknowledgement that confirmed `matchSeq`. */
   matchRound: number;
-  /** Its log was made equal in this epoch at least once: only then its acknowledgements count. */
+  /**
+   * True once its log has been reconciled in this epoch. Its acknowledgements count only while this is set.
+   */
   synced: boolean;
   /**
-   * It acknowledged this much in the epoch before it reported anew: it is synced again when it holds as much.
+   * The position that it had acknowledged in this epoch before it reported its log again. The new sync must
+   * reach at least this position.
    */
   mustHoldSeq: number;
-  /** The next entry to send: those before it are on their way or acknowledged. */
+  /** The next entry to send. Earlier entries are in flight or acknowledged. */
   nextSeq: number;
-  /** Refusals of rounds up to this were answered by sending anew. */
+  /** Rejections up to this round have already been handled by resending. */
   rewoundAtRound: number;
-  /** It has refused entries as busy: none are sent before this time. */
+  /** After a `busy` rejection, no entries are sent before this time. */
   restUntil: number;
-  /** It refused the last entries: few are sent until it accepts them. */
+  /** True if it rejected the last entries. Only small batches are sent until it accepts one. */
   refusedEntries: boolean;
-  /** Until then it follows no other leader: a majority of such leases allows to answer reads. */
+  /**
+   * Expiry time of the read lease that it granted, on the leader's clock. Until then, it responds to no
+   * fence. Leases from a quorum allow the leader to serve reads.
+   */
   leaseUntil: number;
-  /** The newest round that it has answered. */
+  /** The latest round that it has acknowledged. */
   ackedRound: number;
   sentAt: number;
-  /** The commit position that it was told last. */
+  /** The commit position that was last sent to it. */
   sentCommitSeq: number;
   ackedAt: number;
-  /** When the newest message was sent that it has acknowledged: it followed no other leader then. */
+  /**
+   * Send time of the latest message that it has acknowledged. At that time, it had not promised a higher
+   * epoch.
+   */
   ackedSentAt: number;
-  /** Entries are being read from the disk for it. */
+  /** True while entries are being read from disk for it. */
   reading: boolean;
-  /** The number of the sync under way; a newer report starts another. */
+  /** Identifies the sync in progress. A new report starts a new sync. */
   syncNumber: number;
-  /** Sends the next part of a long sync, in the next tick; null if there is none. */
+  /** Sends the next segment of a throttled sync on the next tick. Null if none is pending. */
   nextPart: (() => void) | null;
   copy: SentCopy | null;
-  /** Chunks of the copy that came furthest: one that begins anew makes progress only beyond them. */
+  /**
+   * The most chunks that any snapshot transfer to it has reached. A restarted transfer counts as progress
+   * only beyond this.
+   */
   copiedChunks: number;
-  /** Its disk lacks room: the partition is not offered to it again before this time. */
+  /** While its disk is full, no new snapshot is offered before this time. */
   offerAnewAt: number;
-  /** How long it has been behind, for status and metrics. */
+  /** Its replication lag, for status and metrics. */
   readonly mark: LagMark;
-  /** Whether the last heartbeat that named it said that it is in sync. */
+  /** Whether the latest heartbeat reported it as caught up. */
   toldCaughtUp: boolean;
 }
 
+/** The leader's state for one outgoing snapshot transfer. */
 export interface SentCopy {
   number: number;
   handle: number;
   atSeq: number;
-  /** The chunk that was sent last; kept, since the receiver may ask for it again. */
+  /**
+   * Index of the chunk that was sent last. Its rows are retained, because the receiver may request them
+   * again.
+   */
   chunk: number;
   rows: Uint8Array | null;
-  /** How often that chunk was sent again. */
+  /** Number of times that the chunk has been resent. */
   resent: number;
   last: boolean;
   reading: boolean;
   usedAt: number;
 }
 
-/** An entry that the table does not show yet; those of one key form a list, the newest first. */
+/** An entry that is not applied to the table yet. The entries of one key form a linked list, latest first. */
 export interface UnappliedEntry {
   seq: number;
   previous: UnappliedEntry | null;
 }
 
+/** A write that has a log entry and is waiting for its commit. */
 export interface PendingWrite {
   seq: number;
   version: Version;
   created: boolean;
   bytes: number;
-  /** Monotonic milliseconds. */
+  /** Monotonic time, in milliseconds. */
   acceptedAt: number;
   handedOutAt: number;
   done: WriteDone;
-  /** Of a transaction. */
+  /** The encoded result of a transaction; null for other writes. */
   result: Uint8Array | null;
-  /** Repeats of the same request by idempotency key: the same outcome. */
+  /** Callbacks of retries with the same idempotency key. They receive the same outcome. */
   repeats: WriteDone[];
 }
 
-/** An answer that waits for a commit position, a lease or a confirmation. */
+/** A response that is waiting for a commit position, a read lease or a quorum confirmation. */
 export interface PendingRead {
   needSeq: number;
   round: number;
@@ -131,48 +151,49 @@ export interface PendingRead {
   refuse: (detail: string) => void;
 }
 
+/** A write pause for a primary handover. */
 export interface WritePause {
   controller: string;
   requestId: number;
   target: Identity;
   giveUpAt: number;
-  /** The leases were released, and the controller knows that the target holds everything. */
+  /** True once the leases are released and the controller was notified that the target has all entries. */
   told: boolean;
 }
 
 export interface Leader {
   readonly epoch: number;
-  /** First seq of the epoch; fixed when the leader's own sync is durable. */
+  /** First position of the epoch. It is final once the leader's own sync is durable. */
   startSeq: number;
-  /** Its own log is synced in the epoch, durably. */
+  /** True once the leader's own log is durably synced in the epoch. */
   ready: boolean;
-  /** The ring record names this configuration. */
+  /** True once the ring has confirmed this configuration. */
   active: boolean;
   voters: Identity[];
   learners: Identity[];
   peers: Map<WorkerId, Progress>;
   round: number;
-  /** Entries up to here were handed to the own log's writer, and may be sent to others. */
+  /** Entries up to this position have been submitted to the local log writer and may be sent to peers. */
   loggedSeq: number;
-  /** Entries that no backup has acknowledged yet, in order; for measurements only. */
+  /** Batches that no follower has acknowledged yet, in order. Used only for metrics. */
   handedOut: { throughSeq: number; count: number; at: number }[];
   pending: PendingWrite[];
   pendingBytes: number;
   reads: PendingRead[];
-  /** An index of the entries that the table does not show yet: the newest one of each key. */
+  /** Index of the unapplied entries: the latest one for each key. */
   unapplied: Map<string, UnappliedEntry>;
-  /** What this leader knows of rows ({@link RowCache}); another leader begins with nothing. */
+  /** This leader's generation in the {@link RowCache}. A new leader starts with an empty cache. */
   readonly generation: CacheGeneration;
   /** Sequence numbers of the idempotency records that are not in the table yet, by scope. */
   idempotency: Map<string, number>;
-  /** Null until somebody asks for a job. */
+  /** Queue caches. Null until the first queue operation. */
   queues: Queues | null;
-  /** Time of the last read: leases are renewed while somebody reads. */
+  /** Time of the last read. Read leases are renewed only while there are reads. */
   readAt: number;
   pause: WritePause | null;
-  /** A round must go out at the next flush for reads that wait for a confirmation. */
+  /** True if the next flush must send a confirmation round for waiting reads. */
   wantsRound: boolean;
-  /** The controller that asked for this attempt, and hears of its progress. */
+  /** The `lead` command that started this leadership. Progress is reported to its controller. */
   order: { controller: string; requestId: number };
   progress: number;
 }
@@ -208,7 +229,10 @@ export function newProgress(identity: Identity, voter: boolean, nextSeq: number,
   };
 }
 
-/** Takes over new voters and learners, and keeps what is known of those that stay. Returns those that go. */
+/**
+ * Updates the leader's voters and learners, preserving the progress of those that remain. Returns the
+ * progress of those that were removed.
+ */
 export function setConfiguration(
   leader: Leader,
   self: WorkerId,
@@ -219,7 +243,8 @@ export function setConfiguration(
   leader.voters = members.voters;
   leader.learners = members.learners;
   const peers = new Map<WorkerId, Progress>();
-  // Learners come first: one with the id of a voter is the new store of a worker that lost its old one.
+  // Learners come first: a learner with the same worker ID as a voter is that worker's replacement local
+  // store.
   for (const identity of [...members.learners, ...members.voters]) {
     if (identity.id === self || peers.has(identity.id)) continue;
     const voter = hasIdentity(members.voters, identity);
@@ -244,7 +269,9 @@ export function addUnapplied(leader: Leader, key: string, seq: number): void {
   leader.unapplied.set(key, { seq, previous: leader.unapplied.get(key) ?? null });
 }
 
-/** The newest entry for a key up to `throughSeq` that the table does not show yet. */
+/**
+ * Returns the position of the latest unapplied entry for `key` up to `throughSeq`, or null if there is none.
+ */
 export function newestUnapplied(leader: Leader, key: string, throughSeq: number): number | null {
   for (let item = leader.unapplied.get(key) ?? null; item !== null; item = item.previous) {
     if (item.seq <= throughSeq) return item.seq;
@@ -252,14 +279,18 @@ export function newestUnapplied(leader: Leader, key: string, throughSeq: number)
   return null;
 }
 
-/** The table shows all up to `appliedSeq`: the entries `applied` go from the index to the row cache. */
+/**
+ * Moves the entries in `applied` from the unapplied index to the row cache. The table must contain all
+ * entries up to `appliedSeq`.
+ */
 export function forgetApplied(
   leader: Leader,
   applied: readonly Entry[],
   appliedSeq: number,
   known: RowCache,
 ): void {
-  // Keys of which something newer stays. Going backwards, the first entry for a key is all that counts.
+  // Keys that are already handled and still have later unapplied entries. Iterating backwards, only the first
+  // entry found for a key matters.
   const settled = new Set<string>();
   for (let at = applied.length - 1; at >= 0; at -= 1) {
     const entry = applied[at];
@@ -301,12 +332,12 @@ function know(known: RowCache, generation: CacheGeneration, key: string, entry: 
   const change = hasSeveralChanges(entry) ? changeOf(entry, key) : entryContent(entry);
   const { version, contentType, value } = change;
   known.applied(generation, key, change.kind === 'delete' ? null : version, () => {
-    // The value is copied: an entry's bytes are a small part of a large buffer, which they would keep alive.
+    // Copy the value. The entry's bytes are a slice of a large buffer, which they would keep alive.
     return { version, contentType, value: new Uint8Array(value) };
   });
 }
 
-/** The greatest position that a commit quorum holds durably, the leader itself among it. */
+/** Returns the highest position that is durable on a commit quorum that includes the leader. */
 export function quorumSeq(leader: Leader, ownDurableSeq: number): number {
   const needed = (holds('commit-quorum') ? commitQuorum(leader.voters.length) : 1) - 1;
   if (needed === 0) return ownDurableSeq;
@@ -326,7 +357,7 @@ export function quorumSeq(leader: Leader, ownDurableSeq: number): number {
   return Math.min(ownDurableSeq, matches[needed - 1] ?? 0);
 }
 
-/** Voters other than the leader for which `test` holds reach the quorum together with it. */
+/** Returns whether the leader and the other voters that satisfy `test` form a commit quorum. */
 export function quorumOfPeers(leader: Leader, test: (progress: Progress) => boolean): boolean {
   let missing = commitQuorum(leader.voters.length) - 1;
   if (missing === 0) return true;

@@ -1,11 +1,13 @@
 /**
- * The clock of a partition's log, by which idempotency keys are forgotten. The first entry takes it from the
- * wall clock; then it goes on from the newest entry by monotonic clocks. A primary counts from its own last
- * entry, a backup from when it got the newest one, a worker that restarted from its start. So between two
- * entries it never counts more than has passed, whoever wrote them and whatever wall clocks showed.
+ * Log time: the per-partition clock by which idempotency records and TTLs expire. The first entry takes it
+ * from the wall clock. After that, it advances from the latest entry by monotonic clocks only: a primary
+ * counts from its own last entry, a follower from its receipt of the latest entry, and a restarted worker
+ * from its start. Between two entries, log time therefore never advances by more than the real elapsed time,
+ * regardless of which workers wrote them and of their wall clocks.
  *
- * Only time in which the process was awake counts: when it goes on, retries that came meanwhile are still to
- * be read. Nothing is made up for later, so this clock is behind the wall clock by all that did not count.
+ * Time during which the process was paused does not count, because retries that arrived meanwhile are still
+ * unread when it resumes. Skipped time is never made up, so log time falls behind the wall clock by that
+ * amount.
  */
 import type { Entry } from '../../protocol/entry.js';
 import { entryLogTime } from '../../protocol/entry.js';
@@ -14,46 +16,58 @@ import { holds } from '../../rules.js';
 import type { Context } from './context.js';
 import type { Replica } from './replica.js';
 
+/** The limits that control the retention of idempotency records. */
 export type RememberedLimits = Pick<
   Limits,
   'idempotencyMs' | 'idempotencyLeastMs' | 'idempotencyKeysPerPartitionMax'
 >;
 
-/** In ticks: a longer time between two steps was sleep, since an idle worker steps more often. */
+/**
+ * Maximum time between two steps that counts as running, in ticks. Even an idle worker steps more often, so a
+ * longer gap is a process pause.
+ */
 const ticksAwake = 10;
 
-/** To be called at the beginning of each step, before the context gets its time. */
+/** Advances `awakeMs`. Call this at the start of each step, before `context.now` is updated. */
 export function countAwake(context: Context, now: number): void {
   const passedMs = now - context.now;
   const awakeMs = Math.min(passedMs, ticksAwake * context.limits.tickMs);
   context.awakeMs += holds('awake-time-only') ? awakeMs : passedMs;
 }
 
-/** Call when the log has got entries that another wrote. */
+/** Resets the log time from the latest entry. Call this after receiving or recovering entries. */
 export function gotNewest({ awakeMs }: Context, replica: Replica, newest: Entry | undefined): void {
   if (newest === undefined || !holds('log-time-by-monotonic-clocks')) return;
   replica.logTimeAtZero = entryLogTime(newest) - awakeMs;
 }
 
-/** Call when only the log time of the newest entry is known; 0 if not even that is. */
+/**
+ * Resets the log time when only the log time of the latest entry is available. 0 means unknown and is
+ * ignored.
+ */
 export function learnedLogTime({ awakeMs }: Context, replica: Replica, logTime: number): void {
   if (logTime > 0 && holds('log-time-by-monotonic-clocks')) replica.logTimeAtZero = logTime - awakeMs;
 }
 
-/** Call when the replica begins to lead. */
+/**
+ * Initializes the log time from the wall clock if it is unknown. Call this when the replica becomes leader.
+ */
 export function beginLogTime({ awakeMs, wall }: Context, replica: Replica): void {
   if (replica.logTimeAtZero === -Infinity) replica.logTimeAtZero = Math.max(1, wall) - awakeMs;
 }
 
-/** The log time of an entry that is written now: whole milliseconds, never below the entry before it. */
+/**
+ * Returns the log time for a new entry, in integer milliseconds. It is never lower than that of the previous
+ * entry.
+ */
 export function nextLogTime({ awakeMs, wall }: Context, { logTimeAtZero }: Replica): number {
   const logTime = Math.round(logTimeAtZero + awakeMs);
   return holds('log-time-by-monotonic-clocks') ? logTime : Math.max(logTime, wall);
 }
 
 /**
- * For so long, in log time, the oldest of so many idempotency keys of a partition is remembered. Their number
- * never pushes out a young one, to which a retry may be on its way.
+ * Returns how long the oldest idempotency record is retained when a partition has `keys` records, in
+ * milliseconds of log time. The count limit never evicts a recent record, for which a retry may be in flight.
  */
 export function rememberedMs(keys: number, limits: RememberedLimits): number {
   const { idempotencyMs, idempotencyLeastMs, idempotencyKeysPerPartitionMax } = limits;

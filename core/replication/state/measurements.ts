@@ -1,9 +1,9 @@
 /**
- * What the replica machine counts for people to look at: plain numbers and distributions, changed in passing
- * and read by the program when somebody asks. No decision is taken from any of it.
+ * Counters and latency histograms of the replica state machine. They are read on demand for metrics and never
+ * affect a decision. The phases of a write are:
  *
- *   accepted ──queue──▶ handed out ──local fsync──▶ durable here ─┐
- *                            └───first backup──▶ durable there ───┴▶ quorum ──reply──▶ answered
+ *   accepted ──queue──▶ submitted ──local fsync──▶ durable locally ───────┐
+ *                           └───first follower──▶ durable on a follower ──┴▶ quorum ──reply──▶ response
  */
 import { Distribution, latencyBuckets } from '../../distribution.js';
 import type { Leader } from './leader.js';
@@ -34,16 +34,19 @@ export class Measurements {
   copiesTakenOver = 0;
   copiesGivenUp = 0;
   jobsDeadLettered = 0;
-  /** Outcomes tell when their writes passed the stations; for traces. */
+  /** If true, write outcomes include their phase timestamps, for tracing. */
   keepsTimes = false;
-  /** Writes with a quorum whose answers are on their way out in this turn, and since when. */
+  /**
+   * Number of committed writes whose responses are sent in this event loop iteration, and the time of the
+   * first commit.
+   */
   private answering = 0;
   private answeringSince = 0;
 
-  /** `timesWrites`: false to leave the path of a write alone, for telling what measuring costs. */
+  /** @param timesWrites - Set to false to skip write timing, in order to measure its overhead. */
   constructor(private readonly timesWrites = true) {}
 
-  /** Entries after `afterSeq` go to the own log and to the followers. */
+  /** Records that the entries after `afterSeq` are submitted to the local log and the followers. */
   handedOut(leader: Leader, afterSeq: number, throughSeq: number, now: number): void {
     if (!this.timesWrites && !this.keepsTimes) return;
     const { pending, handedOut } = leader;
@@ -60,7 +63,10 @@ export class Measurements {
     if (this.timesWrites) this.localFsync.record((now - handedOutAt) / msPerSecond, count);
   }
 
-  /** A voter holds everything up to `seq`; the first that does is the one that counts. */
+  /**
+   * Records that a voter has all entries up to `seq`. Only the first voter to acknowledge an entry is
+   * measured.
+   */
   durableThere(leader: Leader, seq: number, now: number): void {
     const { handedOut } = leader;
     for (let first = handedOut[0]; first !== undefined && first.throughSeq <= seq; first = handedOut[0]) {
@@ -76,7 +82,7 @@ export class Measurements {
     this.answering += 1;
   }
 
-  /** Whether {@link answered} is to be called at the end of this turn, with the time then. */
+  /** True if {@link answered} must be called at the end of this event loop iteration. */
   get isAnswering(): boolean {
     return this.answering > 0;
   }

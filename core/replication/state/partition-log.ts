@@ -1,13 +1,13 @@
 /**
- * A partition's log as its worker holds it in memory: the epochs that wrote it, how far it goes, what of it
- * is durable, committed and in the table, and the entries that the table does not show yet. Everybody reads
- * it, and its own methods alone change it: what must always be true of it is written and asserted here.
+ * The in-memory state of a partition's log: its epochs, its last, durable, committed and applied positions,
+ * and the entries that are not applied to the table yet. Other components read it, but only its own methods
+ * change it, so its invariants are stated and asserted here:
  *
  *     checkpointedSeq <= appliedSeq <= applyingSeq <= durable.lastSeq <= lastSeq
  *           tailBase <= appliedSeq          applyingSeq <= commitSeq
  *
- * Memory runs ahead of the disk. A sync may cut what is durable, so until it is durable itself, the entries
- * from before it are kept: if the disk refuses it, memory goes back to them.
+ * Memory runs ahead of the disk. A sync may truncate durable entries, so the previous entries are kept until
+ * the sync itself is durable, and are restored if it fails.
  */
 import { assert } from '../../assert.js';
 import type { Entry } from '../../protocol/entry.js';
@@ -15,19 +15,19 @@ import type { EpochStart, LogCommand, RecoveredReplica } from '../../protocol/lo
 import { holds } from '../../rules.js';
 import { RecentEntries } from './recent-entries.js';
 
-/** Only the newest epoch starts are kept, and told to others. */
+/** Maximum number of epoch starts that are retained and sent to peers. The latest are kept. */
 export const epochStartsMax = 1_024;
 
-/** What the log's writer has answered for. */
+/** The state that the log writer has confirmed as durable. */
 export interface DurableLog {
   syncedEpoch: number;
   epochStarts: EpochStart[];
   lastSeq: number;
-  /** Entries up to here were cut off, since a checkpoint of the table holds what they say. */
+  /** Entries up to this position have been compacted, because a table checkpoint contains their changes. */
   baseSeq: number;
 }
 
-/** Makes a log equal to that of the primary of an epoch. */
+/** The log command that makes a log match that of an epoch's leader. */
 export type SyncCommand = Extract<LogCommand, { type: 'sync' }>;
 
 type Recovered = Pick<
@@ -36,28 +36,29 @@ type Recovered = Pick<
 >;
 
 export class PartitionLog {
-  /** The log is that of the primary of this epoch, at least up to where the epoch began. */
+  /** The log matches that of this epoch's leader, at least up to the start of the epoch. */
   syncedEpoch: number;
   epochStarts: EpochStart[];
   lastSeq: number;
-  /**
-   * Everything up to here is known to be committed; may be beyond `lastSeq` for a backup that lags behind.
-   */
+  /** The highest position known to be committed. On a lagging follower, it may exceed `lastSeq`. */
   commitSeq: number;
-  /** Handed to the table. */
+  /** The last position submitted to the table. */
   applyingSeq: number;
-  /** The table shows its readers everything up to here. */
+  /** The last position that is visible to readers of the table. */
   appliedSeq: number;
-  /** The table is certain to hold everything up to here after a crash; 0 while a copy takes its place. */
+  /**
+   * The last position that the table is guaranteed to contain after a crash. 0 while a snapshot is being
+   * installed.
+   */
   checkpointedSeq: number;
-  /** The entries in memory begin after this one. */
+  /** The in-memory entries start after this position. */
   tailBase: number;
-  /** On the disk, about. */
+  /** Approximate size of the log on disk. */
   bytes: number;
   private readonly disk: DurableLog;
   private entries: Entry[];
   private beforeSync: { entries: Entry[]; tailBase: number } | null = null;
-  /** Where the newest entry of each key is; null until a backup is read from. */
+  /** Index of the latest entry for each key. Null until a follower serves a read. */
   private recent: RecentEntries | null = null;
 
   constructor({ syncedEpoch, epochStarts, lastSeq, baseSeq, commitSeq, appliedSeq, ...found }: Recovered) {
@@ -82,36 +83,42 @@ export class PartitionLog {
     return this.disk;
   }
 
-  /** The entries after `tailBase`. */
+  /** The in-memory entries, which follow `tailBase`. */
   get tail(): readonly Entry[] {
     return this.entries;
   }
 
-  /** Committed, and durable here: the table may take it, and reads of any replica may see it. */
+  /**
+   * The last position that is both committed and durable locally. Entries up to it may be applied, and served
+   * by any replica.
+   */
   get durableCommitSeq(): number {
     const { disk, lastSeq } = this;
     const known = holds('apply-committed-only') ? this.commitSeq : disk.lastSeq;
     return Math.min(known, disk.lastSeq, lastSeq);
   }
 
-  /** Undefined if memory does not hold it. */
+  /** Returns the entry at `seq`, or undefined if it is not in memory. */
   entryAt(seq: number): Entry | undefined {
     return this.entries[seq - this.tailBase - 1];
   }
 
-  /** Entries after `afterSeq` up to `throughSeq`; null if memory does not reach back that far. */
+  /**
+   * Returns the entries after `afterSeq` through `throughSeq`, or null if they are no longer all in memory.
+   */
   slice(afterSeq: number, throughSeq = this.lastSeq): Entry[] | null {
     if (afterSeq < this.tailBase) return null;
     return this.entries.slice(afterSeq - this.tailBase, throughSeq - this.tailBase);
   }
 
-  /** The log on the disk holds this very entry. */
+  /** Returns whether the entry at `seq` in the durable log was written in `epoch`. */
   hasDurable(epoch: number, seq: number): boolean {
     return seq <= this.disk.lastSeq && epochAt(this.disk.epochStarts, seq) === epoch;
   }
 
   /**
-   * The newest entry for a key up to `throughSeq`, which only grows; null if the table shows what there is.
+   * Returns the position of the latest in-memory entry for `key` up to `throughSeq`, or null if the table has
+   * its current state. `throughSeq` must not decrease between calls.
    */
   newestSeqOf(key: string, throughSeq: number): number | null {
     this.recent ??= new RecentEntries();
@@ -125,14 +132,14 @@ export class PartitionLog {
     this.bytes += entry.bytes.length;
   }
 
-  /** Cuts off what follows `throughSeq`. */
+  /** Removes the in-memory entries after `throughSeq`. */
   truncate(throughSeq: number): void {
     assert(throughSeq >= this.applyingSeq, 'nothing applied is ever cut');
     this.entries.length = throughSeq - this.tailBase;
     this.lastSeq = throughSeq;
   }
 
-  /** The writer holds everything up to here. */
+  /** Records that all entries up to `seq` are durable. */
   markDurable(seq: number): void {
     this.disk.lastSeq = Math.max(this.disk.lastSeq, seq);
   }
@@ -141,7 +148,7 @@ export class PartitionLog {
     this.commitSeq = Math.max(this.commitSeq, seq);
   }
 
-  /** Memory is ahead of the disk until `markSynced`, or `reset` if the writer failed. */
+  /** Applies a sync in memory. Call `markSynced` when it is durable, or `reset` if it fails. */
   sync({ epoch, epochStarts, cutTo, entries, copy }: SyncCommand): void {
     this.beforeSync = { entries: [...this.entries], tailBase: this.tailBase };
     if (copy !== null) {
@@ -160,8 +167,8 @@ export class PartitionLog {
   }
 
   /**
-   * All that was committed before an epoch lies before its start, unless a person has accepted its loss: then
-   * these positions are written anew.
+   * Caps the commit position at the start of the new epoch. Entries committed earlier always precede that
+   * start, except after an unsafe recovery, when their positions are reused.
    */
   private limitCommits(epochStarts: readonly EpochStart[]): void {
     const firstSeq = epochStarts.at(-1)?.firstSeq ?? Infinity;
@@ -175,11 +182,15 @@ export class PartitionLog {
     this.disk.lastSeq = cutTo + entries.length;
   }
 
-  /** Memory becomes what the disk holds: after a failed command, when all commands were answered. */
+  /**
+   * Reverts memory to the durable state. Call this after a failed command, once all pending commands have
+   * completed.
+   */
   reset(): void {
     const { disk, beforeSync } = this;
     if (beforeSync !== null) {
-      // What came behind a sync that failed may have been written all the same: it follows what was before.
+      // Appends submitted after a failed sync may still have been written. They follow the entries from
+      // before the sync.
       const lastBefore = beforeSync.tailBase + beforeSync.entries.length;
       const written = disk.lastSeq > lastBefore ? this.slice(lastBefore, disk.lastSeq) : [];
       assert(written !== null, 'memory holds what was written last');
@@ -192,14 +203,14 @@ export class PartitionLog {
     this.truncate(disk.lastSeq);
   }
 
-  /** The next `count` entries go to the table. */
+  /** Records that the next `count` entries are submitted to the table. */
   startApply(count: number): void {
     this.applyingSeq += count;
     assert(this.applyingSeq <= this.durableCommitSeq, 'only what is committed and durable is applied');
     this.recent = null;
   }
 
-  /** The table had no room: it took none of them. */
+  /** Undoes `startApply` after the table rejected the whole batch for lack of space. */
   revertApply(count: number): void {
     this.applyingSeq -= count;
   }
@@ -213,7 +224,9 @@ export class PartitionLog {
     this.checkpointedSeq = Math.max(this.checkpointedSeq, Math.min(seq, this.appliedSeq));
   }
 
-  /** A copy at `atSeq` takes the place of the table; call `markCheckpointed` when it has. */
+  /**
+   * Records that a snapshot at `atSeq` is replacing the table. Call `markCheckpointed` when it is installed.
+   */
   installCopy(atSeq: number): void {
     this.disk.baseSeq = atSeq;
     this.applyingSeq = atSeq;
@@ -222,7 +235,7 @@ export class PartitionLog {
     this.markCommitted(atSeq);
   }
 
-  /** Memory lets go of what the table shows, up to `throughSeq`. */
+  /** Releases applied entries from memory, up to `throughSeq`. */
   release(throughSeq = Infinity): void {
     if (this.beforeSync !== null) return;
     const through = Math.min(this.appliedSeq, throughSeq);
@@ -233,25 +246,25 @@ export class PartitionLog {
     if (this.entries.length === 0) this.recent = null;
   }
 
-  /** The disk lets go of everything up to `throughSeq`. */
+  /** Records that the log on disk is being compacted through `throughSeq`. */
   trim(throughSeq: number): void {
     const { disk } = this;
     assert(throughSeq <= this.checkpointedSeq, 'the log keeps what the table may lose');
     const held = disk.lastSeq - disk.baseSeq;
     const gone = throughSeq - disk.baseSeq;
-    // What stays is counted by the average: the sizes of entries that memory let go of are not known any
-    // more.
+    // Estimate the remaining size from the average, because the sizes of released entries are no longer
+    // known.
     this.bytes = held <= gone ? 0 : Math.round((this.bytes * (held - gone)) / held);
     disk.baseSeq = throughSeq;
   }
 
-  /** The disk could not trim to `throughSeq`, and still begins after `baseSeq`. */
+  /** Undoes a failed `trim` to `throughSeq`. The log on disk still starts after `baseSeq`. */
   revertTrim(throughSeq: number, baseSeq: number): void {
     if (this.disk.baseSeq === throughSeq) this.disk.baseSeq = baseSeq;
   }
 }
 
-/** The epoch in which the log's position was written, by its epoch starts; 0 if unknown. */
+/** Returns the epoch in which position `seq` was written, or 0 if `starts` does not cover it. */
 export function epochAt(starts: readonly EpochStart[], seq: number): number {
   for (let index = starts.length - 1; index >= 0; index -= 1) {
     const start = starts[index];

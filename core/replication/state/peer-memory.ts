@@ -1,19 +1,19 @@
 /**
- * What a worker remembers of its peers' stores: the newest run of each. A worker whose disk was replaced has
- * a new store; the old one is remembered beside it, since the disk may come back.
+ * A worker's record of the latest boot of each peer's local store. A worker whose disk was replaced has a new
+ * local store, but the old one remains on record because the old disk may return.
  */
 import type { PeerRun } from '../../protocol/log-command.js';
 import type { HeardRun } from '../../protocol/store-runs.js';
 import type { StoreId, WorkerId } from '../../ring/ring-record.js';
 
-/** Stores remembered of one worker: the ones seen last. */
+/** Maximum number of local stores tracked per worker. The most recently seen are kept. */
 export const rememberedStoresMax = 4;
 
 export class PeerMemory {
-  /** Of each worker, the one seen last at the end. */
+  /** The latest boot of each local store, by worker. The most recently seen is last. */
   private readonly runs = new Map<WorkerId, PeerRun[]>();
 
-  /** How far each worker's present store had come; of this run of the memory alone. */
+  /** The last reported position of each worker's current local store. This is not persisted. */
   private readonly positions = new Map<WorkerId, HeardRun & { storeId: StoreId }>();
 
   positionOf(id: WorkerId, storeId: StoreId): HeardRun | undefined {
@@ -23,7 +23,7 @@ export class PeerMemory {
 
   heard(id: WorkerId, storeId: StoreId, run: HeardRun): void {
     const before = this.positionOf(id, storeId);
-    // A message may have been overtaken.
+    // Ignore a message that arrived out of order.
     if (before?.runId === run.runId && before.position > run.position) return;
     this.positions.set(id, { storeId, ...run });
   }
@@ -33,12 +33,12 @@ export class PeerMemory {
     this.runs.set(run.id, [...others, { ...run }].slice(-rememberedStoresMax));
   }
 
-  /** The newest run of this very store. */
+  /** Returns the latest boot of a specific local store. */
   of(id: WorkerId, storeId: StoreId): PeerRun | undefined {
     return this.runs.get(id)?.find((run) => run.storeId === storeId);
   }
 
-  /** The newest run of the store that the worker was seen with last. */
+  /** Returns the latest boot of the worker's most recently seen local store. */
   latest(id: WorkerId): PeerRun | undefined {
     return this.runs.get(id)?.at(-1);
   }

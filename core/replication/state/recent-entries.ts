@@ -1,26 +1,27 @@
 /**
- * What a backup has committed and its table does not show yet, by key. A primary has such an index of all
- * that it takes (`Leader.unapplied`); a backup makes this one when it is read from, so that writes pay
- * nothing for it, and the applier drops it when the table takes what it names.
+ * A follower's index, by key, of its committed but unapplied entries. A primary maintains such an index on
+ * every write (`Leader.unapplied`). A follower builds this one lazily on reads, so that writes incur no cost,
+ * and discards it when entries are applied to the table.
  */
 import { assert } from '../../assert.js';
 import { changedKeys } from '../../protocol/entry-changes.js';
 import type { Entry } from '../../protocol/entry.js';
 
-/** The end of a replica's log, as memory holds it. */
+/** The in-memory tail of a replica's log. */
 interface LogTail {
   readonly tail: readonly Entry[];
-  /** Before the first of them. */
+  /** The position that precedes the first entry. */
   readonly tailBase: number;
 }
 
 export class RecentEntries {
   private readonly seqs = new Map<string, number>();
-  /** Entries up to here were looked at. */
+  /** Entries up to this position are indexed. */
   private through = 0;
 
   /**
-   * The newest entry for a key up to `throughSeq`, which only grows; null if the table shows what there is.
+   * Returns the position of the latest in-memory entry for `key` up to `throughSeq`, or null if the table has
+   * its current state. `throughSeq` must not decrease between calls.
    */
   newestSeq(log: LogTail, key: string, throughSeq: number): number | null {
     for (let seq = Math.max(this.through, log.tailBase) + 1; seq <= throughSeq; seq += 1) {

@@ -1,10 +1,11 @@
 /**
- * How far a voter is behind what is committed, looked at in every tick: in entries as it is, in time by a
- * mark at the commit position, whose age counts until the voter has passed it.
+ * Measures how far a voter lags behind the commit position. The lag in entries is computed directly. The lag
+ * in time is the age of a sampled commit position, which grows until the voter reaches that position.
  */
 import type { Leader, Progress } from './leader.js';
 import type { Replica } from './replica.js';
 
+/** Updates a follower's lag sample. Called on each tick of the leader. */
 export function noteLag(replica: Replica, { mark, matchSeq }: Progress, now: number): void {
   if (matchSeq >= replica.log.commitSeq) {
     mark.seq = 0;
@@ -21,7 +22,10 @@ export function noteLag(replica: Replica, { mark, matchSeq }: Progress, now: num
   }
 }
 
-/** The lag of the slowest voter. One that has not spoken in this epoch counts as holding all before it. */
+/**
+ * Returns the lag of the slowest voter. A voter that is not synced in this epoch is assumed to have all
+ * earlier entries.
+ */
 export function slowestLag(replica: Replica, leader: Leader): { entries: number; lagMs: number } {
   const slowest = { entries: 0, lagMs: 0 };
   for (const { voter, synced, matchSeq, mark } of leader.peers.values()) {

@@ -1,19 +1,16 @@
 /**
- * The state of one replica of one partition, as its worker holds it in memory, and the steps on it that need
- * nothing else.
+ * The in-memory state of one replica, and the operations on it that need no other state.
  *
- * Memory runs ahead of the disk: `promisedEpoch` and the log are what was handed to the log's writer;
- * `durablePromise` and `log.durable` are what the writer has answered for. Nothing is told to anyone from
- * what is not durable.
+ * Memory runs ahead of the disk: `promisedEpoch` and the log reflect the commands submitted to the log
+ * writer, and `durablePromise` and `log.durable` those that it has confirmed. Promises and acknowledgements
+ * sent to other processes are based only on durable state.
  *
- *        promise e          lead e (chosen)            the ring record says so
- *   idle ----------> fenced ---------------> attempt --------------------------> serving
- *     ^                |  append or report of e's leader                            |
- *     |                v                                                            |
- *     +---- synced (backup, learner) <-----------------------------------------------+  promise of a higher
- *     epoch,
- *                                                                                       own disk failed,
- *                                                                                       newer ring
+ *        promise e          lead e (selected)          confirmed by the ring
+ *   idle ----------> fenced -----------------> leader ------------------------> serving
+ *     ^                |                                                           |
+ *     |                | append from e's leader          higher promise, newer     |
+ *     |                v                                 ring or failed write      |
+ *     +---- synced (follower, learner) <-------------------------------------------+
  */
 import { assert } from '../../assert.js';
 import type { Entry } from '../../protocol/entry.js';
@@ -25,49 +22,48 @@ import type { WriteDone } from './effect.js';
 import type { Leader } from './leader.js';
 import { PartitionLog } from './partition-log.js';
 
-/** The read leases that this replica granted, on its own clock. */
+/** The read leases that this replica has granted. Times are on its own monotonic clock. */
 export interface Grants {
   epoch: number;
   until: number;
-  /** Latest end of any grant of an epoch before. */
+  /** The latest expiry time of any lease granted in an earlier epoch. */
   olderUntil: number;
 }
 
-/**
- * A write that was handed out by a leader that is none any more: its outcome shows in a later configuration.
- */
+/** A write that was in flight when its leader stepped down. A later configuration determines its outcome. */
 export interface UnresolvedWrite {
   epoch: number;
   seq: number;
   created: boolean;
-  /** Of a transaction. */
+  /** The encoded result of a transaction; null for other writes. */
   result: Uint8Array | null;
   giveUpAt: number;
   done: WriteDone;
 }
 
-/** A backup or learner on its way to being in sync with the leader of `epoch`. */
+/** The state of a follower or learner that is syncing with the leader of `epoch`. */
 export interface Receiver {
   epoch: number;
   leader: WorkerId;
-  /** The promise is durable, and the leader was told how far this log goes. */
+  /** True once the promise is durable and the log has been reported to the leader. */
   reported: boolean;
   progressAt: number;
-  /** The log is cut after this position, and goes on with what was gathered. */
+  /** The position after which the log will be truncated and continued with `gathered`. */
   cutTo: number;
   gathered: Entry[];
   gatheredBytes: number;
   copy: ReceivedCopy | null;
 }
 
+/** The receiver's state for an incoming snapshot transfer. */
 export interface ReceivedCopy {
   number: number;
   atSeq: number;
   nextChunk: number;
-  /** A chunk is on its way to the disk. */
+  /** True while a chunk is being written to disk. */
   staging: boolean;
   staged: boolean;
-  /** The next chunk is asked for at this time: copies are throttled. */
+  /** The time at which the next chunk is requested. This throttles the transfer. */
   pullAt: number;
 }
 
@@ -75,65 +71,77 @@ export interface Replica {
   readonly partition: number;
   promisedEpoch: number;
   durablePromise: number;
-  /** Changed by its own methods alone. */
+  /** Modified only through its own methods. */
   readonly log: Readonly<PartitionLog>;
-  /** Commands of this partition that the writer has not answered. */
+  /** Number of this partition's log commands that have not completed. */
   writesInFlight: number;
-  /** A command failed: no other is issued until all are answered and memory is what the disk holds again. */
-  stalled: boolean;
-  /** The commit position last noted in the log. */
-  notedSeq: number;
   /**
-   * What the clock of its log showed when this process had been awake for no time at all; -Infinity if it has
-   * no entry.
+   * True after a command has failed. No further command is submitted until all have completed and memory is
+   * reset to the durable state.
    */
+  stalled: boolean;
+  /** The commit position that was last recorded in the log. */
+  notedSeq: number;
+  /** Offset of the partition's log time from `Context.awakeMs`, or -Infinity if the log time is unknown. */
   logTimeAtZero: number;
-  /** All voters and learners hold everything up to here, as the leader says: the log before it may go. */
+  /**
+   * The position that all voters and learners have reached, according to the leader. No replica needs earlier
+   * entries.
+   */
   allSeq: number;
   grants: Grants;
   /**
-   * Its own append failed in this epoch after others got the entry: in this run it leads in higher epochs
-   * only.
+   * The latest epoch in which a local append failed, after the entries may have reached other replicas. In
+   * this boot, the replica may lead only in higher epochs.
    */
   lostPlaceEpoch: number;
-  /** It released its leases in this epoch and takes none again in it. */
+  /** The latest epoch in which it released its read leases. It acquires no further lease in that epoch. */
   releasedEpoch: number;
   leader: Leader | null;
   receiver: Receiver | null;
-  /** The table is being swapped for a copy, or being dropped: it answers and applies nothing. */
+  /**
+   * True while the table is being replaced by a snapshot or dropped. The replica then serves no reads and
+   * applies no entries.
+   */
   tableBusy: boolean;
-  /** Rows of a copy were staged beside the table since it was last emptied. */
+  /** True if snapshot rows have been staged since the table was last emptied. */
   stagedRows: boolean;
-  /** The last copy found no room: no other is accepted before this time. */
+  /** After a snapshot ran out of disk space, no other is accepted before this time. */
   copyRestUntil: number;
-  /** Grows when a copy replaces the table: an answer about the old table is ignored. */
+  /** Incremented when a snapshot replaces the table, so that results for the old table are ignored. */
   tableGeneration: number;
-  /** Its data is being removed. */
+  /** True while the replica is being deleted. */
   deleting: boolean;
-  /** A row of the table does not match its checksum: a copy has to replace the table. */
+  /** True if a table row failed its checksum. A snapshot must then replace the table. */
   corrupt: boolean;
   /**
-   * Its log was corrupt and emptied: it answers no fence until a copy has filled it anew. Until then its
-   * table has the rows that it had.
+   * True if its corrupt log was discarded. It responds to no fence until it has been rebuilt, and its table
+   * retains the old rows until then.
    */
   lostLog: boolean;
-  /** The rows that its table has left reach up to here. */
+  /** If `lostLog` is set, the position that the retained table rows reflect. */
   leftSeq: number;
-  /** What the primary of an epoch has said of this log, as it was then. */
+  /**
+   * The primary's latest `shared` response: in `epoch`, when this log ended at `lastSeq`, both matched
+   * through `throughSeq`.
+   */
   shared: { epoch: number; lastSeq: number; throughSeq: number };
   unresolved: UnresolvedWrite[];
-  /** What its peers acknowledged while it led, by worker and store. */
+  /** The positions that peers acknowledged while this replica was leader, by worker and local store. */
   acks: Map<string, AckMemory>;
-  /** Monotonic time at which it was last known to hold all that was committed; null if never. */
+  /** Monotonic time at which it was last known to have all committed entries, or null if unknown. */
   freshAt: number | null;
-  /** A commit position that it was told of and does not hold yet, and when; 0 if there is none. */
+  /**
+   * A commit position that it has received but not reached yet, or 0 if there is none. `awaitedAt` is the
+   * time of receipt.
+   */
   awaitedSeq: number;
   awaitedAt: number;
-  /** Grows when something changes that heartbeats report. */
+  /** Incremented whenever state that heartbeats report changes. */
   reportVersion: number;
-  /** The next flush looks at it. */
+  /** True if the next flush must process this replica. */
   isDirty: boolean;
-  /** Called once when more is committed, as long as it leads. */
+  /** Callbacks to run once when the commit position next advances while this replica leads. */
   commitWaiters: (() => void)[];
   /** Positions of the backup and log archive readers; null if there never was one. */
   archiveCursors: Set<ArchiveCursor> | null;
@@ -195,7 +203,7 @@ export function recoveredReplica(found: RecoveredReplica): Replica {
   };
 }
 
-/** Call when a leader has told its commit position. */
+/** Updates the staleness bound. Call this after receiving the leader's commit position. */
 export function heardCommit(replica: Replica, now: number): void {
   if (replica.awaitedSeq > 0) caughtUp(replica);
   if (replica.awaitedSeq > 0) return;
@@ -207,14 +215,14 @@ export function heardCommit(replica: Replica, now: number): void {
   }
 }
 
-/** Call when more of its log is durable. */
+/** Updates the staleness bound. Call this after more of the log has become durable. */
 export function caughtUp(replica: Replica): void {
   if (replica.awaitedSeq === 0 || replica.log.durableCommitSeq < replica.awaitedSeq) return;
   replica.freshAt = replica.awaitedAt;
   replica.awaitedSeq = 0;
 }
 
-/** As many of the first entries as `bytesMax` holds, but one at least if there is one. */
+/** Returns the leading entries that fit in `bytesMax`. The first entry is always included. */
 export function firstWithin(entries: Entry[], bytesMax: number): Entry[] {
   let bytes = 0;
   const count = entries.findIndex((entry) => {
@@ -224,7 +232,7 @@ export function firstWithin(entries: Entry[], bytesMax: number): Entry[] {
   return count < 0 ? entries : entries.slice(0, Math.max(1, count));
 }
 
-/** How large the entries up to `seq` are. */
+/** Returns the total size of the entries up to position `seq`, in bytes. */
 export function bytesUpTo(seq: number, entries: readonly Entry[]): number {
   let bytes = 0;
   for (const entry of entries) {
@@ -234,13 +242,16 @@ export function bytesUpTo(seq: number, entries: readonly Entry[]): number {
   return bytes;
 }
 
-/** Memory lets go of entries that the table shows, unless a copy that comes in will need them after it. */
+/** Releases applied entries from memory, except those that must follow an incoming snapshot. */
 export function releaseApplied({ receiver, log }: Replica): void {
   const copy = receiver?.epoch === log.syncedEpoch ? receiver.copy : null;
   log.release(copy?.atSeq);
 }
 
-/** Memory becomes what the disk holds: after a failed command, when all commands were answered. */
+/**
+ * Reverts a replica to its durable state. Call this after a failed command, once all pending commands have
+ * completed.
+ */
 export function resetToDurable(replica: Replica): void {
   assert(replica.writesInFlight === 0, 'memory is set back only when the writer is idle');
   replica.log.reset();
@@ -250,8 +261,8 @@ export function resetToDurable(replica: Replica): void {
 }
 
 /**
- * Nothing is under way that time alone could move on, but the next sign of life of a leader: everyone it
- * leads holds all of its log, and nobody waits for an answer.
+ * Returns whether a replica has no timer-driven work other than a leader's heartbeats: no sync, promise or
+ * request is pending, and all its followers have the whole log.
  */
 export function isIdle(replica: Replica): boolean {
   const { leader } = replica;
@@ -266,11 +277,12 @@ export function isIdle(replica: Replica): boolean {
   return true;
 }
 
-/** Until when a fence has to wait for the grants of lower epochs. */
+/** Returns the time at which all granted read leases have expired. A fence must wait until then. */
 export function grantsEnd(grants: Grants): number {
   return Math.max(grants.until, grants.olderUntil);
 }
 
+/** Records a read lease granted in `epoch` that expires at `until`. */
 export function grant(grants: Grants, epoch: number, until: number): void {
   if (grants.epoch !== epoch) {
     grants.olderUntil = grantsEnd(grants);

@@ -1,38 +1,41 @@
 /**
- * What this worker's primaries know of keys without asking the table: versions of what was written lately,
- * and rows of what was read lately. Looking a key up costs more than all else that a primary does for a
- * write.
+ * The row cache of a worker's primaries: versions of recently written keys, and rows of recently read keys. A
+ * table lookup costs more than all other work that a primary does for a write.
  *
- * It holds what the table shows or is about to show, never less: newer entries are found first, in the
- * leader's index of unapplied entries, and an entry that leaves that index, because the table shows it,
- * replaces what is known here. Each leader begins a new generation, with nothing known; what earlier ones
- * knew is never found again and goes with age.
+ * The cache is never older than the table. Newer entries are found first in the leader's index of unapplied
+ * entries, and an entry updates the cache when it is applied and leaves that index. Each leader starts a new,
+ * empty generation; entries of earlier generations are unreachable and age out.
  *
- * Rows that were put here go into the young half; when that is full, it becomes the old one, whose place it
- * takes. Taking the oldest key out of one map each time would search through all the places that were left
- * empty before it. Versions, of which there are many more, lie in plain memory ({@link VersionCache}).
+ * Rows are inserted into a young map. When it is full, it replaces the old map. This avoids evicting the
+ * oldest key of a single `Map`, which has to skip all previously deleted slots. Versions are far more
+ * numerous and are stored in typed arrays ({@link VersionCache}).
  */
 import type { Row, Version } from '../../protocol/operation.js';
 import { VersionCache } from './version-cache.js';
 
-/** Both are null for a key that is absent; only the row is null where the value is not at hand. */
+/**
+ * The cached state of a key. Both fields are null if the key does not exist. If only `row` is null, the value
+ * is not cached.
+ */
 export interface CachedRow {
   version: Version | null;
   row: Row | null;
 }
 
-/** What a row costs besides its own bytes, about. */
+/** Approximate memory overhead per cached row, in bytes. */
 const bytesPerRow = 500;
-/** A text that was put together from characters may be held as such. */
+/** Memory per character of a content type. A string built by concatenation may be stored as a rope. */
 const bytesPerTextCharacter = 32;
-/** Larger values are read from the table each time: that costs little beside sending them. */
+/**
+ * Largest value that is cached. Reading a larger one from the table costs little compared with sending it.
+ */
 const valueBytesMax = 64 * 1024;
-/** One value may take this part of the room for rows. */
+/** Maximum fraction of the row budget that one value may use. */
 const valueShareMax = 1 / 4;
 
-/** What one leader knows, by key: another one's rows may be out of date. */
+/** The rows cached by one leader. Those of an earlier leader may be stale. */
 export interface CacheGeneration {
-  /** No other generation has this number. */
+  /** Unique number of the generation. */
   number: number;
   young: Map<string, HeldRow>;
   old: Map<string, HeldRow>;
@@ -46,14 +49,14 @@ interface HeldRow {
 export class RowCache {
   private readonly versions: VersionCache;
   private readonly rowBytesMax: number;
-  /** Generations with anything in their young half. */
+  /** Generations that have rows in their young map. */
   private readonly learning = new Set<CacheGeneration>();
-  /** Generations with anything in their old half. */
+  /** Generations that have rows in their old map. */
   private ageing: CacheGeneration[] = [];
   private youngBytes = 0;
   private generations = 0;
 
-  /** Rows and versions may take half of it each. */
+  /** @param bytesMax - Total memory budget, split equally between rows and versions. */
   constructor(bytesMax: number) {
     this.rowBytesMax = bytesMax / 2;
     this.versions = new VersionCache(bytesMax / 2);
@@ -71,20 +74,22 @@ export class RowCache {
     return version === undefined ? undefined : { version, row: null };
   }
 
-  /** The table shows this now. `row` is asked for if the key is one that is read. */
+  /**
+   * Records a change that was applied to the table. `row` is called only if the key's row is already cached.
+   */
   applied(generation: CacheGeneration, key: string, version: Version | null, row: () => Row): void {
-    // Also beside a row: the version must not be older when the row is forgotten.
+    // Update the version even if the row is cached, so that evicting the row cannot expose an older version.
     this.versions.put(generation.number, key, version);
     if (rowIn(generation, key) !== undefined) this.putRow(generation, key, version === null ? null : row());
   }
 
-  /** The table has shown this row, and no entry is newer. */
+  /** Caches a row that was read from the table. The key must have no newer committed entry. */
   read(generation: CacheGeneration, key: string, row: Row | null): void {
     if (row !== null && rowIn(generation, key)?.row === row) return;
     if (!this.putRow(generation, key, row)) this.versions.put(generation.number, key, row?.version ?? null);
   }
 
-  /** False if there is none, or too large a one: then no row of this key is known any more. */
+  /** Caches a row. If it is null or too large, evicts the key's row instead and returns false. */
   private putRow(generation: CacheGeneration, key: string, row: Row | null): boolean {
     const { young, old } = generation;
     const before = young.get(key);

@@ -1,15 +1,15 @@
 /**
- * Versions of keys in two halves of plain memory, without an object for any of them: a primary remembers
- * hundreds of thousands, and the garbage collector sees a few arrays.
+ * A cache of key versions in typed arrays. It holds hundreds of thousands of keys without an object per key,
+ * so the garbage collector sees only a few arrays.
  *
- * What is put goes into the young half; when that is full, the old one is forgotten as a whole and becomes
- * the young one. A half is records in the order they came in, and an index of buckets of eight places, found
- * by the hash of the key. A bucket that is full forgets one of its records: so a key is in one half at most,
- * or what was forgotten in the young one would be found in the old as it was before.
+ * The cache has a young and an old half. Keys are inserted into the young half; when that is full, the old
+ * half is cleared and the two swap roles. Each half consists of records in insertion order and a hash index
+ * with eight slots per bucket. A full bucket evicts one record. A key must therefore be in at most one half:
+ * otherwise its eviction from the young half would expose a stale version in the old one.
  *
- *     record   length of the key u16 | epoch f64 | seq f64 (0: the key is absent) | key
+ *     record   key length u16 | epoch f64 | seq f64 (0: the key does not exist) | key
  *
- * Generations are kept apart by the hash alone: each has another for the same key.
+ * Generations are separated only by the hash, which differs between generations for the same key.
  */
 import type { Version } from '../../protocol/operation.js';
 
@@ -17,9 +17,9 @@ const epochAt = 2;
 const seqAt = 10;
 const headBytes = 18;
 const bucketPlaces = 8;
-/** A place in the index: the hash, and where the record begins, counted from 1; 0 if there is none. */
+/** Words per index slot: the hash, and the record's offset plus 1 (0 for an empty slot). */
 const placeWords = 2;
-/** Memory for each bucket, index included: with keys of 24 bytes half of its places are taken. */
+/** Memory per bucket, including the index. With 24-byte keys, about half of the slots are used. */
 const bytesPerBucket = 256;
 
 export class VersionCache {
@@ -32,7 +32,10 @@ export class VersionCache {
     this.old = new Half(buckets);
   }
 
-  /** Null for a key that is absent; undefined if nothing is known of it. */
+  /**
+   * Returns the cached version of a key, null if the key is known not to exist, or undefined if it is not
+   * cached.
+   */
   get(generation: number, key: string): Version | null | undefined {
     const hash = hashOf(generation, key);
     const found = this.young.get(hash, key);
@@ -69,7 +72,7 @@ class Half {
     return seq === 0 ? null : { epoch: this.numbers.getFloat64(at + epochAt), seq };
   }
 
-  /** False if it does not know the key. */
+  /** Updates the version of a key. Returns false if this half does not contain the key. */
   replace(hash: number, key: string, version: Version | null): boolean {
     const at = this.recordAt(this.placeOf(hash, key));
     if (at < 0) return false;
@@ -82,7 +85,10 @@ class Half {
     if (place >= 0) this.index[place + 1] = 0;
   }
 
-  /** A key that it does not know. False if there is no room: a key longer than all of it stays unknown. */
+  /**
+   * Adds a key that this half does not contain. Returns false if there is no space; a key larger than the
+   * half is never cached.
+   */
   add(hash: number, key: string, version: Version | null): boolean {
     const at = this.end;
     if (at + headBytes + key.length > this.bytes.length) return false;
@@ -129,7 +135,7 @@ class Half {
     return true;
   }
 
-  /** In a bucket that is full, the place of one that the hash chooses. */
+  /** Returns an empty slot in the bucket or, if it is full, a slot to evict, chosen by the hash. */
   private freePlace(hash: number): number {
     const from = this.bucketOf(hash);
     for (let place = from; place < from + bucketPlaces * placeWords; place += placeWords) {
@@ -144,8 +150,8 @@ class Half {
 }
 
 /**
- * Every step can be undone, hence two generations never share the hash of a key. Whoever chooses keys that
- * meet in one bucket makes it forget some of them, no more.
+ * Hashes a key within a generation. Every step is invertible, so two generations never have the same hash for
+ * one key. Deliberate bucket collisions can only cause evictions.
  */
 function hashOf(generation: number, key: string): number {
   let hash = Math.imul(generation, 0x85ebca6b);

@@ -1,8 +1,8 @@
 /**
- * From the log to the table: only what is committed and durable here is applied, one batch under way at a
- * time. Entries are gathered for a while first: a large batch touches each page of the table once, and nobody
- * waits for it, since newer values are answered from memory. Workers take turns at it. Then the log is cut up
- * to what a synced checkpoint of the table holds.
+ * Applies log entries to the table and compacts the log. Only entries that are committed and locally durable
+ * are applied, one batch at a time. Entries are batched first: a large batch writes each table page only
+ * once, and no request waits for it, because newer values are served from memory. Workers apply on a
+ * staggered schedule. The log is then compacted up to the latest synced checkpoint of the table.
  */
 import { assert } from '../../assert.js';
 import type { Entry } from '../../protocol/entry.js';
@@ -22,17 +22,26 @@ import { ApplyTurns } from './apply-turns.js';
 
 const batchEntriesMax = 40_000;
 const batchBytesMax = 32 * 1024 * 1024;
-/** Pages of the table and its indexes that an entry changes, beside those of its value. */
+/** Estimated size of the table and index pages that one entry modifies, excluding its value. */
 const pageBytesPerEntry = 12 * 1024;
-/** With more free than so many times what the table has yet to take, nobody counts exactly. */
+/**
+ * The unapplied bytes are not counted exactly while the free disk space exceeds their estimate by this
+ * factor.
+ */
 const clearlyEnough = 8;
-/** Before a transaction that found no room is tried again, half as large. */
+/** Delay before a transaction that ran out of disk space is retried at half the size, in milliseconds. */
 const fullRetryMs = 200;
-/** Parts of the bounds on what may lag behind: gathered for a batch, at most. */
+/** Fractions of the apply lag limits at which a batch is started immediately. */
 const gatheredShare = { entries: 1 / 3, bytes: 1 / 4 };
-/** Let go of in one step: a whole batch would hold up everything else for tens of milliseconds. */
+/**
+ * Fraction of `applyLagEntriesMax` that is released from memory per step. Releasing a whole batch would block
+ * the event loop for tens of milliseconds.
+ */
 const finishedShare = 1 / 120;
-/** Remembered of peers past and present: as many as a report carries. */
+/**
+ * Maximum number of recorded acknowledgements of current and former peers. It matches the limit in a fence
+ * response.
+ */
 const acksMax = 32;
 
 interface Batch {
@@ -41,23 +50,29 @@ interface Batch {
   generation: number;
 }
 
+/** Batches committed entries into the table, limits the apply lag, and compacts the logs. */
 export class Applier {
   private underWay = false;
-  /** Of the batch under way: what the table shows and memory has not let go of yet. */
+  /** The parts of the current batch that are applied but not yet released from memory. */
   private finishing: Batch[] = [];
   private readonly waiting = new Set<Replica>();
   private waitingSince = 0;
-  /** What one transaction may write ahead of the file: less after one found no room. */
+  /**
+   * Maximum estimated WAL usage of one transaction. It is reduced after a transaction runs out of disk space.
+   */
   private aheadBytesMax = Infinity;
   private restUntil = -Infinity;
   private waitingSinceTurn = 0;
   private readonly turns: ApplyTurns;
-  /** In memory, when that was last looked at. */
+  /** Number of entries in memory at the last measurement. */
   private entries = 0;
-  /** No more than this can be in memory; exact after a count, and raised by whatever is taken since. */
+  /**
+   * Upper bound on the size of the entries in memory. It is exact after a count, and grows with each new
+   * entry.
+   */
   private bytesAtMost = 0;
   private countedAt = -Infinity;
-  /** Bytes of each log that stay for those who look back. */
+  /** Bytes of history that each log may retain for watches and version history. */
   private historyBytes = Infinity;
   /** Total size of all logs at the latest checkpoint. */
   private allLogsBytes = 0;
@@ -66,12 +81,14 @@ export class Applier {
     this.turns = new ApplyTurns(context.self.id, context.limits.applyDelayMs);
   }
 
-  /** Memory has yet to let go of something that the table shows. */
+  /** True if some applied entries have not been released from memory yet. */
   get isFinishing(): boolean {
     return this.finishing.length > 0;
   }
 
-  /** Call when the commit position or the durable position has moved. */
+  /**
+   * Schedules a replica for applying. Call this when its commit position or durable position has advanced.
+   */
   wake(replica: Replica): void {
     if (this.target(replica) <= replica.log.applyingSeq) return;
     if (this.waiting.size === 0) this.gatherAnew();
@@ -83,7 +100,10 @@ export class Applier {
     return replica.tableBusy || replica.deleting ? log.applyingSeq : log.durableCommitSeq;
   }
 
-  /** Bounds memory by what the tables have not applied. Bytes are counted only if they may be too many. */
+  /**
+   * Updates `context.lagging`, which limits the memory used by unapplied entries. Bytes are counted exactly
+   * only near a threshold.
+   */
   measureLag(): void {
     const { context } = this;
     const { applyLagEntriesMax, applyLagBytesMax } = context.limits;
@@ -96,7 +116,10 @@ export class Applier {
     context.lagging = this.entries >= applyLagEntriesMax || this.bytesAtMost >= applyLagBytesMax;
   }
 
-  /** Half of the bound is left for small values. Counted only if it may matter, and once a tick. */
+  /**
+   * True if a large value may be admitted. Half of the byte limit is reserved for small values. Bytes are
+   * recounted only near that threshold, and at most once per tick.
+   */
   get hasRoomForLarge(): boolean {
     const { context } = this;
     const bytesMax = context.limits.applyLagBytesMax / 2;
@@ -109,7 +132,10 @@ export class Applier {
     return this.bytesAtMost < bytesMax;
   }
 
-  /** What the log keeps for others goes at once if it takes too much room: there may be no more writes. */
+  /**
+   * Handles a disk measurement. If space is short, the logs are compacted immediately, because there may be
+   * no further writes to trigger compaction.
+   */
   measured(space: DiskSpace): void {
     const { diskPressure, replicas } = this.context;
     diskPressure.measured(space, this.untakenBytes(space));
@@ -117,7 +143,7 @@ export class Applier {
       for (const replica of replicas.values()) this.trim(replica);
   }
 
-  /** Of entries in memory; no more than that, counted only if it may matter on a disk with this room. */
+  /** Returns an upper bound on the size of the entries in memory. It is exact if disk space is short. */
   private untakenBytes({ freeBytes }: DiskSpace): number {
     const atMost = this.bytesAtMost + this.context.takenBytes;
     const isPlenty = atMost * clearlyEnough <= freeBytes && !this.context.diskPressure.isHigh;
@@ -131,7 +157,7 @@ export class Applier {
     return bytes;
   }
 
-  /** Goes on with the batch under way, or starts the next one when it is time. To be called in every tick. */
+  /** Continues the current batch, or starts the next one if it is due. Called on every tick. */
   run(): void {
     if (this.finishing.length > 0) this.finishSome();
     if (this.underWay || this.waiting.size === 0 || !this.isDue()) return;
@@ -144,12 +170,12 @@ export class Applier {
     const isLargeEnough = () =>
       count >= batchEntriesMax || bytes >= batchBytesMax || aheadBytes() >= aheadBytesMax;
     for (const replica of this.waiting) {
-      // Its memory is ahead of the disk, and goes back to it.
+      // A stalled replica's memory is ahead of the disk and is about to be reset.
       if (replica.stalled) continue;
       const target = this.target(replica);
       if (target <= replica.log.applyingSeq) {
-        // Its table is being replaced, and memory may begin after the copy already: woken again when that is
-        // done.
+        // Its table is being replaced, and its in-memory entries may already start after the snapshot. It is
+        // scheduled again after the installation.
         this.waiting.delete(replica);
         continue;
       }
@@ -167,7 +193,7 @@ export class Applier {
       if (entries.length > 0) batches.push({ replica, entries, generation: replica.tableGeneration });
       if (isLargeEnough()) break;
     }
-    // What a small transaction leaves has gathered long enough.
+    // If the WAL limit cut the batch short, the remaining entries are due immediately.
     if (aheadBytes() >= aheadBytesMax) this.waitingSince = -Infinity;
     if (batches.length > 0) this.start(batches, aheadBytes());
   }
@@ -215,14 +241,17 @@ export class Applier {
     });
   }
 
-  /** The table had no room: nothing was done. */
+  /** Reschedules a batch that the table rejected for lack of space. None of its entries were applied. */
   private takeBack({ replica, entries, generation }: Batch): void {
     if (replica.tableGeneration !== generation) return;
     replica.log.revertApply(entries.length);
     this.waiting.add(replica);
   }
 
-  /** Some of what was applied; the rest at the end of this turn of the event loop, and of those after it. */
+  /**
+   * Releases part of the applied batch from memory. The rest follows at the end of this and later event loop
+   * iterations.
+   */
   private finishSome(): void {
     let left = Math.ceil(this.context.limits.applyLagEntriesMax * finishedShare);
     while (left > 0) {
@@ -246,7 +275,10 @@ export class Applier {
     this.wake(replica);
   }
 
-  /** The table is certain to hold these after a crash: the log before them may go, once nobody needs it. */
+  /**
+   * Handles a table checkpoint. The table now contains these positions even after a crash, so earlier entries
+   * can be compacted once they are no longer needed.
+   */
   checkpointed(positions: { partition: number; seq: number }[]): void {
     this.shareHistory();
     for (const { partition, seq } of positions) {
@@ -258,7 +290,7 @@ export class Applier {
     this.writeNotes(positions);
   }
 
-  /** What is known to be committed, and what peers acknowledged: for the next start and the next choice. */
+  /** Persists commit positions and peer acknowledgements, for the next boot and the next leader selection. */
   private writeNotes(positions: { partition: number }[]): void {
     const commits = [];
     for (const { partition } of positions) {
@@ -276,14 +308,17 @@ export class Applier {
     const { limits, replicas } = this.context;
     const sizes = Array.from(replicas.values(), ({ log }) => log.bytes);
     this.allLogsBytes = sizes.reduce((sum, bytes) => sum + bytes, 0);
-    // A log that comes near its own bound is cut as a whole.
+    // Stay well below the per-partition limit, because a log that exceeds it loses all its history.
     this.historyBytes = Math.min(
       historyShare(sizes, limits.historyBytes),
       limits.logBytesPerPartitionMax / 2,
     );
   }
 
-  /** What follows is kept for those who watch, and for the archive, by the average entry. */
+  /**
+   * Returns the position after which entries are retained as history for watchers and the log archive. It is
+   * estimated from the average entry size.
+   */
   private historySeq({ bytes, durable }: Replica['log']): number {
     const share = this.historyBytes;
     const held = durable.lastSeq - durable.baseSeq;
@@ -305,7 +340,8 @@ export class Applier {
     const { log } = replica;
     const { baseSeq } = log.durable;
     const isTooLarge = log.bytes > limits.logBytesPerPartitionMax || diskPressure.isLogTooLarge;
-    // A copy needs more room than what it stands for: with little of that only those who are away get one.
+    // A snapshot needs more disk space than the entries that it replaces. When space is low, keep the entries
+    // that connected peers need, so that only disconnected peers require a snapshot.
     const kept = isTooLarge
       ? pinnedSeq(replica)
       : diskPressure.isHigh
@@ -322,7 +358,7 @@ export class Applier {
   }
 }
 
-/** What this replica, as the leader it is or was, saw its peers acknowledge. */
+/** Returns the positions that peers acknowledged to this replica, as the current or a former leader. */
 export function acksOf(replica: Replica): AckMemory[] {
   const acks = new Map(replica.acks);
   for (const { id, storeId, matchSeq } of replica.leader?.peers.values() ?? []) {
@@ -334,7 +370,7 @@ export function acksOf(replica: Replica): AckMemory[] {
   return all.sort((a, b) => b.epoch - a.epoch || b.seq - a.seq).slice(0, acksMax);
 }
 
-/** All voters and learners hold everything up to here. */
+/** Returns the position that all voters and learners have reached. */
 export function allSeq(replica: Replica): number {
   const leader = replica.leader;
   if (leader === null) return replica.allSeq;
@@ -343,7 +379,10 @@ export function allSeq(replica: Replica): number {
   return least;
 }
 
-/** All that are connected hold everything up to here, as far as this replica can tell. */
+/**
+ * Returns the position up to which the log can be compacted without affecting a connected follower, as far as
+ * this replica knows.
+ */
 function seqOfThose(replica: Replica, connected: ReadonlyMap<WorkerId, unknown>): number {
   let least = pinnedSeq(replica);
   for (const { id, matchSeq } of replica.leader?.peers.values() ?? [])
@@ -351,7 +390,10 @@ function seqOfThose(replica: Replica, connected: ReadonlyMap<WorkerId, unknown>)
   return least;
 }
 
-/** A full copy under way needs the log after it, however large. */
+/**
+ * Returns the checkpointed position or, if lower, that of the oldest snapshot transfer in progress, which
+ * needs all entries after it.
+ */
 function pinnedSeq(replica: Replica): number {
   let least = replica.log.checkpointedSeq;
   for (const progress of replica.leader?.peers.values() ?? []) {

@@ -1,7 +1,8 @@
 /**
- * Workers take turns at applying entries, which is heavy and can wait. A write needs one backup only, so it
- * is fast as long as the others are not slow at the same time. The turns are spread evenly over the period by
- * wall clocks. Where these differ by much, turns coincide, and nothing else is lost.
+ * Staggers the applying of entries across workers, because it is expensive and not urgent. With three voters,
+ * a write needs only one follower, so it stays fast as long as the workers are not slow at the same time. The
+ * slots are spread evenly over the period by wall clock. Clock skew can make them coincide, which affects
+ * only latency.
  */
 import type { RingRecord, WorkerId } from '../../ring/ring-record.js';
 
@@ -14,7 +15,7 @@ export class ApplyTurns {
     private readonly everyMs: number,
   ) {}
 
-  /** A number that changes when this worker's turn comes, once in each period. */
+  /** Returns a number that changes once per period, when this worker's slot starts. */
   at(wall: number, ring: RingRecord | null): number {
     if (ring !== this.ring) this.take(ring);
     return Math.floor(wall / this.everyMs + this.place);
