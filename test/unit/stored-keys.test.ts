@@ -1,4 +1,4 @@
-/** Which stored values a primary keeps in memory while it evaluates a transaction. */
+/** Tests which stored values a primary keeps in memory while it evaluates a transaction. */
 import { expect, it } from '@jest/globals';
 import { defaultLimits } from '../../core/limits.js';
 import type { TransactionOperation } from '../../core/protocol/transaction.js';

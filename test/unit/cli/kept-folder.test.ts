@@ -1,4 +1,4 @@
-/** The directory of `kvorum watch --into`, on a real file system. */
+/** Tests the directory that `kvorum watch --into` keeps in sync, on a real file system. */
 import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
@@ -29,7 +29,7 @@ const step = fc.record({
   delivery: fc.constantFrom('event', 'event', 'event', 'missed', 'reset', 'restart'),
 });
 
-it('matches the store after any sequence of changes, resets and restarts', async () => {
+it('matches the stored keys after any sequence of changes, resets and restarts', async () => {
   const property = fc.asyncProperty(fc.array(step, { maxLength: 12, size: 'max' }), async (steps) => {
     const directory = mkdtempSync(path.join(root, 'run-'));
     const store = new Map<string, string>();

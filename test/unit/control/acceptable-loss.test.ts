@@ -1,6 +1,6 @@
 /**
- * What only a person can decide: a partition whose majority is gone begins anew with what is left, by a code
- * that stands for just that loss.
+ * Tests unsafe recovery. A partition that has lost a majority of its voters restarts from the remaining data
+ * only when an administrator supplies the confirmation code for that specific loss.
  */
 import { describe, expect, it } from '@jest/globals';
 import { findAcceptableLoss } from '../../../core/control/planning/acceptable-loss.js';
@@ -16,7 +16,7 @@ function loss(cluster: FakeCluster) {
   return cluster.controllers.get('c1')?.status().acceptableLoss ?? null;
 }
 
-/** Partitions whose voters were on both disks that get lost. */
+/** Returns the partitions that have a voter on both of the lost disks. */
 function hit(cluster: FakeCluster): number[] {
   const partitions = cluster.document?.partitions ?? [];
   return [...partitions.keys()].filter((partition) =>
@@ -33,8 +33,8 @@ function withTwoDisksGone(): { cluster: FakeCluster; partitions: number[] } {
   return { cluster, partitions };
 }
 
-describe('two of three disks gone', () => {
-  it('the status says which partitions are concerned, whose disks, and the code', () => {
+describe('after two of three disks are lost', () => {
+  it('the status reports the affected partitions and workers, and the confirmation code', () => {
     const { cluster, partitions } = withTwoDisksGone();
     expect(partitions.length).toBeGreaterThan(0);
     cluster.run(2_000);
@@ -46,14 +46,14 @@ describe('two of three disks gone', () => {
     expect(cluster.controllers.get('c1')?.status().awaited).toContain(loss(cluster)?.code);
   });
 
-  it('nothing is accepted without the code, or by another', () => {
+  it('the loss is not accepted with a wrong code', () => {
     const { cluster, partitions } = withTwoDisksGone();
     cluster.acceptedLoss = '0000-0000';
     cluster.run(60_000);
     expect(loss(cluster)?.partitions).toEqual(partitions);
   });
 
-  it('by the code these partitions alone go on with what the third disk holds', () => {
+  it('the code restarts only the affected partitions, from the data on the third disk', () => {
     const { cluster, partitions } = withTwoDisksGone();
     const before = structuredClone(cluster.document?.partitions ?? []);
     const kept = partitions.map((partition) => {
@@ -74,7 +74,7 @@ describe('two of three disks gone', () => {
     });
   });
 
-  it('the code is void as soon as one of the disks is back', () => {
+  it('the code becomes invalid as soon as one of the disks returns', () => {
     const cluster = settledCluster(small);
     const { storeId, store, replicas, ring } = cluster.worker('w1');
     for (const id of lostWorkers) cluster.worker(id).kill();
@@ -92,7 +92,7 @@ describe('two of three disks gone', () => {
   });
 });
 
-it('while a worker may be on its way back nothing is offered', () => {
+it('offers no confirmation code until the replacement delay has passed', () => {
   const cluster = settledCluster({ ...small, limits: { replacementDelayMs: 60_000 } });
   for (const id of lostWorkers) cluster.worker(id).kill();
   cluster.run(50_000);
@@ -103,8 +103,8 @@ it('while a worker may be on its way back nothing is offered', () => {
 
 it.each([
   ['', false],
-  [', also under a controller that has heard none of them', true],
-])('partitions of which no disk is left begin empty, and say so before%s', (_when, isNew) => {
+  [', even under a controller that never saw the old disks', true],
+])('reports that partitions with no remaining disk will restart empty%s', (_when, isNew) => {
   const cluster = settledCluster({ partitionCount: 4, workers: 3 });
   cluster.writeAll();
   for (const id of ['w0', 'w1', 'w2']) cluster.worker(id).kill();
@@ -118,7 +118,7 @@ it.each([
   expectFull(cluster);
 });
 
-it('the code of an earlier loss is another one: each disk counts, what it holds, and the configuration', () => {
+it('derives a different code for each combination of disks, log positions and epoch', () => {
   const others: ((scene: Scene) => void)[] = [
     () => undefined,
     ({ partition }) => (partition.epoch += 1),
@@ -139,8 +139,8 @@ it('the code of an earlier loss is another one: each disk counts, what it holds,
   expect(new Set(codes).size).toBe(others.length);
 });
 
-describe('what is left of a partition', () => {
-  /** All three voters have new disks; d was about to join them. */
+describe('the surviving data of a partition', () => {
+  /** Returns the recovery plan when all three voters have new disks and `d` is a learner with data. */
   function allWiped(change: Partial<WorkerFacts> = {}) {
     const scene = new Scene((changed) => {
       for (const id of ['a', 'b', 'c']) changed.wiped(id);
@@ -152,11 +152,11 @@ describe('what is left of a partition', () => {
     return findAcceptableLoss(scene.view())?.partitions[0];
   }
 
-  it('may be on a disk that is no voter: the partition does not begin empty', () => {
+  it('can come from a learner, so the partition does not restart empty', () => {
     expect(allWiped()).toMatchObject({ isEmpty: false, voters: [{ id: 'd', storeId: 'sd' }] });
   });
 
-  it('is never taken from a copy of the cluster', () => {
+  it('never comes from a clone of the cluster', () => {
     expect(
       allWiped({ doubt: 'it belongs to a copy of this cluster', isOfAnotherCluster: true })?.isEmpty,
     ).toBe(true);

@@ -1,6 +1,6 @@
 /**
- * The ring document is gone together with disks that could tell which ring was the newest. A person may
- * accept that by a code, as with any other loss.
+ * Tests ring recovery when the persisted ring is lost together with disks that could identify the latest
+ * ring. As with any data loss, an administrator can accept it with a confirmation code.
  */
 import { expect, it } from '@jest/globals';
 import type { Controller } from '../../../operator/controller.js';
@@ -9,7 +9,7 @@ import type { FakeCluster } from './fake-cluster.js';
 
 const small = { partitionCount: 4, workers: 4 };
 
-/** Two of four workers have gone with the document; another controller takes over. */
+/** Loses the persisted ring and two of four workers, then starts a new controller. */
 function withoutDocument(comesBack: 'wiped' | 'never'): { cluster: FakeCluster; controller: Controller } {
   const cluster = settledCluster(small);
   cluster.stopController('c1');
@@ -19,7 +19,7 @@ function withoutDocument(comesBack: 'wiped' | 'never'): { cluster: FakeCluster; 
   return { cluster, controller: cluster.startController('c2') };
 }
 
-it('whoever is away may be on its way back: nothing is offered for a while', () => {
+it('delays the confirmation code while workers may return, and ignores a wrong code', () => {
   const { cluster, controller } = withoutDocument('never');
   cluster.run(4_000);
   expect(controller.status().acceptableLoss).toBeNull();
@@ -32,20 +32,23 @@ it('whoever is away may be on its way back: nothing is offered for a while', () 
   expect(cluster.document).toBeNull();
 });
 
-it.each(['wiped', 'never'] as const)('by the code there is a ring again (disks: %s)', (comesBack) => {
-  const { cluster, controller } = withoutDocument(comesBack);
-  cluster.run(15_000);
-  for (let given = 0; given < 3; given += 1) {
-    cluster.acceptedLoss = controller.status().acceptableLoss?.code ?? '';
-    cluster.run(20_000);
-  }
-  expect(cluster.notes.some(({ message }) => message === 'loss accepted')).toBe(true);
-  if (comesBack === 'never') for (const id of ['w1', 'w2']) cluster.worker(id).start({ wiped: true });
-  expectFull(cluster);
-  expectIntact(cluster);
-});
+it.each(['wiped', 'never'] as const)(
+  'recovers the ring when the confirmation code is given (disks: %s)',
+  (comesBack) => {
+    const { cluster, controller } = withoutDocument(comesBack);
+    cluster.run(15_000);
+    for (let given = 0; given < 3; given += 1) {
+      cluster.acceptedLoss = controller.status().acceptableLoss?.code ?? '';
+      cluster.run(20_000);
+    }
+    expect(cluster.notes.some(({ message }) => message === 'loss accepted')).toBe(true);
+    if (comesBack === 'never') for (const id of ['w1', 'w2']) cluster.worker(id).start({ wiped: true });
+    expectFull(cluster);
+    expectIntact(cluster);
+  },
+);
 
-it('the code is void once one of the disks is back', () => {
+it('invalidates the confirmation code once one of the disks returns', () => {
   const { cluster, controller } = withoutDocument('never');
   cluster.run(15_000);
   const { code = '' } = controller.status().acceptableLoss ?? {};

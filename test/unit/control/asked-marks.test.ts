@@ -1,13 +1,16 @@
-/** Whoever asks for a mark has seen what it is to hold: one that was begun before is of no use to him. */
+/**
+ * A consistent cut must include every write that its requester has seen, so a cut that started before the
+ * request cannot be reused.
+ */
 import { expect, it } from '@jest/globals';
 import { settledCluster } from './expectations.js';
 
-it('a mark is begun after it was asked for, also where one is being taken', () => {
+it('starts a new consistent cut for a request that arrives while one is in progress', () => {
   const cluster = settledCluster();
   const controller = cluster.controllers.get('c1');
   const toldAt: number[] = [];
   const ask = () => controller?.takeMark(() => toldAt.push(cluster.now));
-  // Fake workers do not answer, so the mark fails after all of its retries, which takes a while.
+  // Fake workers do not respond, so the cut fails after all of its retries, which takes a while.
   const begunAt = cluster.now;
   ask();
   cluster.runUntil(() => toldAt.length === 1, 120_000);

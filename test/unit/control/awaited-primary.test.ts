@@ -1,4 +1,4 @@
-/** Whether a primary that the controller cannot reach is failed over, or awaited. */
+/** Tests whether the controller fails over a primary that it cannot reach, or waits for it. */
 import { describe, expect, it } from '@jest/globals';
 import { planFailovers } from '../../../core/control/planning/plan-failover.js';
 import { defaultLimits } from '../../../core/limits.js';
@@ -6,7 +6,7 @@ import { Scene } from './planner-scene.js';
 
 const cases: [string, (scene: Scene) => void, string][] = [
   [
-    'not a lost primary that may be back in a moment, however long the controller heard nobody',
+    'waits for a dead primary in its grace period, however long the controller was isolated',
     (s) => {
       s.dead('a', 60_000);
       s.facts('a').awaitedUntil = s.view().now + 1;
@@ -15,7 +15,7 @@ const cases: [string, (scene: Scene) => void, string][] = [
     '',
   ],
   [
-    'not a silent primary that a backup hears',
+    'waits for an unresponsive primary that a follower can reach',
     (s) => {
       s.dead('a', 0);
       s.hears('b', 'a');
@@ -23,7 +23,7 @@ const cases: [string, (scene: Scene) => void, string][] = [
     '',
   ],
   [
-    'a silent primary that a backup heard which is reached through others only',
+    'replaces an unresponsive primary if the follower that reaches it is only reachable by relay',
     (s) => {
       s.dead('a', 0);
       s.hears('b', 'a');
@@ -32,7 +32,7 @@ const cases: [string, (scene: Scene) => void, string][] = [
     'its primary a is lost',
   ],
   [
-    'a silent primary that no backup hears, but another worker',
+    'replaces an unresponsive primary that only a non-replica can reach',
     (s) => {
       s.dead('a', 0);
       s.hears('d', 'a');
@@ -40,7 +40,7 @@ const cases: [string, (scene: Scene) => void, string][] = [
     'its primary a is lost',
   ],
   [
-    'a primary that refuses, whatever another worker last said',
+    'replaces a primary that refuses connections, regardless of peer reports',
     (s) => {
       s.dead('a', 0);
       s.facts('a').lostBy = 'refusal';
@@ -49,7 +49,7 @@ const cases: [string, (scene: Scene) => void, string][] = [
     'its primary a is lost',
   ],
   [
-    'a silent primary that a backup heard which has told nothing of its streams since',
+    'replaces an unresponsive primary if the report of the follower that reaches it is stale',
     (s) => {
       s.dead('a', 0);
       s.hears('b', 'a');
@@ -58,7 +58,7 @@ const cases: [string, (scene: Scene) => void, string][] = [
     'its primary a is lost',
   ],
   [
-    'a silent primary that a backup has heard for long, and the controller not',
+    'replaces a primary that only a follower has been able to reach for a long time',
     (s) => {
       s.dead('a', 5_000);
       s.hears('b', 'a');
@@ -66,7 +66,7 @@ const cases: [string, (scene: Scene) => void, string][] = [
     'its primary a is lost',
   ],
   [
-    'not a primary that may be back in a moment, if one backup does not hear it',
+    'waits for a primary in its grace period if only one follower reports it unreachable',
     (s) => {
       s.dead('a', 0);
       s.facts('a').awaitedUntil = s.view().now + 1;
@@ -75,7 +75,7 @@ const cases: [string, (scene: Scene) => void, string][] = [
     '',
   ],
   [
-    'a primary that may be back in a moment, but that no backup hears',
+    'replaces a primary in its grace period that no follower can reach',
     (s) => {
       s.dead('a', 0);
       s.facts('a').awaitedUntil = s.view().now + 1;
@@ -83,7 +83,7 @@ const cases: [string, (scene: Scene) => void, string][] = [
     'its primary a is lost',
   ],
   [
-    'a lost primary that has been awaited long enough',
+    'replaces a dead primary whose grace period has ended',
     (s) => {
       s.dead('a', 0);
       s.facts('a').awaitedUntil = s.view().now;
@@ -91,7 +91,7 @@ const cases: [string, (scene: Scene) => void, string][] = [
     'its primary a is lost',
   ],
   [
-    'a lost primary that an attempt has fenced, awaited or not',
+    'replaces a dead primary that is already fenced, even in its grace period',
     (s) => {
       s.dead('a', 0);
       Object.assign(s.facts('a'), { awaitedUntil: Infinity });

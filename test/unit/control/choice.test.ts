@@ -1,6 +1,4 @@
-/**
- * Who is chosen from the answers to a fence, and when nobody may be.
- */
+/** Tests leader selection from fence responses, including the cases in which no leader can be selected. */
 import { afterEach, describe, expect, it } from '@jest/globals';
 import { chooseLeader } from '../../../core/control/reconfiguration/leader-choice.js';
 import type { ChoiceFacts, FenceAnswer } from '../../../core/control/reconfiguration/leader-choice.js';
@@ -47,7 +45,7 @@ function facts(answers: FenceAnswer[], more: Partial<ChoiceFacts> = {}): ChoiceF
   return { epoch, record: record(['a', 'b', 'c']), answers, leftOut: new Set(), preferred: [], ...more };
 }
 
-/** The chosen id, or the type of what came instead. */
+/** Returns the ID of the selected leader, or the result type if none was selected. */
 function outcome(input: ChoiceFacts): string {
   const choice = chooseLeader(input);
   return choice.type === 'chosen' ? choice.answer.id : choice.type;
@@ -57,18 +55,18 @@ afterEach(mendRules);
 
 const table: { name: string; input: ChoiceFacts; expected: string; brokenRule?: [RuleName, string] }[] = [
   {
-    name: 'the longer log of one epoch',
+    name: 'selects the longer log within one epoch',
     input: facts([answer('a', 5, 10), answer('b', 5, 12)]),
     expected: 'b',
   },
   {
-    name: 'the greater synced epoch, though its log is shorter',
+    name: 'selects the higher synced epoch over a longer log',
     input: facts([answer('a', 4, 20), answer('b', 5, 12)]),
     expected: 'b',
     brokenRule: ['choose-greatest-synced', 'a'],
   },
   {
-    name: 'no one without a fence quorum',
+    name: 'selects no leader without a fence quorum',
     input: facts([answer('a', 5, 10)]),
     expected: 'noQuorum',
     brokenRule: ['fence-before-choice', 'a'],
@@ -79,38 +77,38 @@ const table: { name: string; input: ChoiceFacts; expected: string; brokenRule?: 
     expected: 'a',
   },
   {
-    name: 'no one until all that are left after an accepted loss have answered: any may hold the most',
+    name: 'selects no leader after accepted data loss until all remaining voters respond',
     input: facts([answer('a', 5, 10)], { record: begunAnew }),
     expected: 'noQuorum',
   },
   {
-    name: 'the most that is left after an accepted loss, whatever was remembered of it',
+    name: 'selects the longest log after accepted data loss, ignoring known commits',
     input: facts([answer('a', 5, 10, { commitSeq: 20 }), answer('b', 5, 12)], { record: begunAnew }),
     expected: 'b',
   },
   {
-    name: 'three of five are one, two are none',
+    name: 'two of five voters are not a fence quorum',
     input: facts([answer('a', 5, 10), answer('b', 5, 10)], { record: record(['a', 'b', 'c', 'd', 'e']) }),
     expected: 'noQuorum',
   },
   {
-    name: 'an answer from another store than the record names does not count',
+    name: 'ignores a response from a different local store than the ring lists',
     input: facts([answer('a', 5, 10), answer('b', 5, 12, { storeId: 'new' })]),
     expected: 'noQuorum',
     brokenRule: ['fence-store-ids', 'b'],
   },
   {
-    name: 'a worker that is no voter does not count',
+    name: 'ignores a response from a non-voter',
     input: facts([answer('a', 5, 10), answer('x', 5, 12)]),
     expected: 'noQuorum',
   },
   {
-    name: 'a replica that promised a higher epoch could not be fenced',
+    name: 'ignores a replica that promised a higher epoch',
     input: facts([answer('a', 5, 10), answer('b', 5, 12, { promisedEpoch: 11 })]),
     expected: 'noQuorum',
   },
   {
-    name: 'a store that holds less than it acknowledged counts as absent',
+    name: 'ignores a replica that has less than it acknowledged',
     input: facts([
       answer('a', 5, 10),
       answer('b', 5, 8, { acks: [{ id: 'a', storeId: 'sa', epoch: 5, seq: 11 }] }),
@@ -120,7 +118,7 @@ const table: { name: string; input: ChoiceFacts; expected: string; brokenRule?: 
     brokenRule: ['memory-of-acks', 'a'],
   },
   {
-    name: 'an acknowledgement of an epoch before is no proof against a later sync',
+    name: 'trusts a replica that was synced after the epoch of its acknowledgement',
     input: facts([
       answer('a', 6, 10),
       answer('b', 5, 8, { acks: [{ id: 'a', storeId: 'sa', epoch: 5, seq: 30 }] }),
@@ -128,7 +126,7 @@ const table: { name: string; input: ChoiceFacts; expected: string; brokenRule?: 
     expected: 'a',
   },
   {
-    name: 'a synced epoch below the one acknowledged in is',
+    name: 'ignores a replica whose synced epoch is below one that it acknowledged in',
     input: facts([
       answer('a', 4, 99),
       answer('b', 5, 8, { acks: [{ id: 'a', storeId: 'sa', epoch: 5, seq: 3 }] }),
@@ -136,7 +134,7 @@ const table: { name: string; input: ChoiceFacts; expected: string; brokenRule?: 
     expected: 'noQuorum',
   },
   {
-    name: 'a boot count below the one a peer remembers is an older image',
+    name: 'ignores a replica whose boot count is below the one a peer recorded',
     input: facts([
       answer('a', 5, 10, { bootCount: 3 }),
       answer('b', 5, 8, { peerRuns: [{ id: 'a', storeId: 'sa', bootCount: 4, runId: 'x' }] }),
@@ -145,7 +143,7 @@ const table: { name: string; input: ChoiceFacts; expected: string; brokenRule?: 
     brokenRule: ['boot-count-remembered', 'a'],
   },
   {
-    name: 'so is another run under the same boot count',
+    name: 'ignores a replica with a different run ID for the recorded boot count',
     input: facts([
       answer('a', 5, 10, { bootCount: 4 }),
       answer('b', 5, 8, { peerRuns: [{ id: 'a', storeId: 'sa', bootCount: 4, runId: 'x' }] }),
@@ -153,7 +151,7 @@ const table: { name: string; input: ChoiceFacts; expected: string; brokenRule?: 
     expected: 'noQuorum',
   },
   {
-    name: 'the run that a peer remembers is the run that answers',
+    name: 'trusts a replica whose boot matches the one a peer recorded',
     input: facts([
       answer('a', 5, 10, { bootCount: 4, runId: 'x' }),
       answer('b', 5, 8, { peerRuns: [{ id: 'a', storeId: 'sa', bootCount: 4, runId: 'x' }] }),
@@ -161,23 +159,23 @@ const table: { name: string; input: ChoiceFacts; expected: string; brokenRule?: 
     expected: 'a',
   },
   {
-    name: 'nobody, if the best lacks what is known to be committed',
+    name: 'selects no leader if the best log lacks committed entries',
     input: facts([answer('a', 5, 10), answer('b', 5, 9, { commitSeq: 11 })]),
     expected: 'lostCommitted',
     brokenRule: ['commit-known-by-choice', 'a'],
   },
   {
-    name: 'among equals the one that is preferred',
+    name: 'selects the preferred worker among equal logs',
     input: facts([answer('a', 5, 10), answer('b', 5, 10), answer('c', 5, 10)], { preferred: ['c', 'b'] }),
     expected: 'c',
   },
   {
-    name: 'the longer log before the preferred one',
+    name: 'selects a longer log over the preferred worker',
     input: facts([answer('a', 5, 11), answer('b', 5, 10)], { preferred: ['b'] }),
     expected: 'a',
   },
   {
-    name: 'not one that could not bring its peers level, while the others are a quorum',
+    name: 'skips a replica that failed to sync its peers if the others form a quorum',
     input: facts([answer('a', 5, 11), answer('b', 5, 10), answer('c', 5, 10)], {
       leftOut: new Set(['a']),
       preferred: ['c'],
@@ -185,19 +183,19 @@ const table: { name: string; input: ChoiceFacts; expected: string; brokenRule?: 
     expected: 'c',
   },
   {
-    name: 'even that one, if without it there is no quorum: its log counts',
+    name: 'selects a replica that failed to sync its peers if the quorum needs it',
     input: facts([answer('a', 5, 11), answer('b', 5, 10)], { leftOut: new Set(['a']) }),
     expected: 'a',
   },
 ];
 
-describe('the choice', () => {
+describe('leader selection', () => {
   it.each(table)('$name', ({ input, expected }) => {
     expect(outcome(input)).toBe(expected);
   });
 
   it.each(table.flatMap((row) => (row.brokenRule === undefined ? [] : [{ ...row, broken: row.brokenRule }])))(
-    'without the rule, another outcome: $name',
+    'gives a different outcome with the safety rule disabled: $name',
     ({ input, broken }) => {
       breakRule(broken[0]);
       expect(outcome(input)).toBe(broken[1]);

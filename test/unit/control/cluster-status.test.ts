@@ -1,4 +1,7 @@
-/** The status has to say what clients get, and how little a cluster would survive. */
+/**
+ * Checks that the cluster status reflects the availability that clients see and the remaining fault
+ * tolerance.
+ */
 import { describe, expect, it } from '@jest/globals';
 import type { ClusterStatus } from '../../../core/control/status/cluster-status.js';
 import { expectFull, expectIntact, settledCluster } from './expectations.js';
@@ -15,7 +18,7 @@ function quorumNotes(cluster: FakeCluster): string[] {
   return notes.map(({ fields }) => `${fields.count}: ${fields.reason}`);
 }
 
-/** The greatest number of partitions that were called without quorum while time went on. */
+/** Runs the cluster for `durationMs` and returns the peak number of partitions reported as without quorum. */
 function greatestWithoutQuorum(cluster: FakeCluster, durationMs: number): number {
   let greatest = 0;
   cluster.runUntil(() => {
@@ -25,12 +28,12 @@ function greatestWithoutQuorum(cluster: FakeCluster, durationMs: number): number
   return greatest;
 }
 
-describe('a partition that nobody serves', () => {
-  it('is without quorum once its choice was refused, and the status says why', () => {
+describe('a partition with no serving primary', () => {
+  it('is reported as without quorum, with the reason, when leader selection fails', () => {
     const cluster = settledCluster();
     const record = cluster.document?.partitions[0];
     if (record === undefined) throw new Error('no partition');
-    // The others know of more than any of them holds: no choice among them would be safe.
+    // The commit position is beyond every replica's log, so no leader can be selected safely.
     for (const { id } of record.voters) cluster.worker(id).replica(0).commitSeq = 1_000;
     cluster.worker(record.primary.id).kill();
     cluster.run(10_000);
@@ -41,7 +44,7 @@ describe('a partition that nobody serves', () => {
     expect(quorumNotes(cluster)).toEqual([expect.stringMatching(/^1: committed up to 1000/)]);
   });
 
-  it('is without quorum where workers reach the controller and not one another', () => {
+  it('is reported as without quorum when workers reach the controller but not each other', () => {
     const cluster = settledCluster({ workers: 3 });
     const pairs = [
       ['w0', 'w1'],
@@ -57,28 +60,31 @@ describe('a partition that nobody serves', () => {
     expect(statusOf(cluster).partitions.withoutQuorum).toBe(0);
   });
 
-  it.each(['killed', 'cut off', 'drained'])('is not one that fails over from a worker that was %s', (how) => {
-    const cluster = settledCluster();
-    if (how === 'killed') cluster.worker('w1').kill();
-    else if (how === 'drained') cluster.wish('w1', 'remove');
-    else for (const other of ['w0', 'w2', 'w3', 'c1']) cluster.cut('w1', other);
-    expect(greatestWithoutQuorum(cluster, 15_000)).toBe(0);
-    expectIntact(cluster);
-  });
+  it.each(['killed', 'cut off', 'drained'])(
+    'is not reported as without quorum during failover from a worker that was %s',
+    (how) => {
+      const cluster = settledCluster();
+      if (how === 'killed') cluster.worker('w1').kill();
+      else if (how === 'drained') cluster.wish('w1', 'remove');
+      else for (const other of ['w0', 'w2', 'w3', 'c1']) cluster.cut('w1', other);
+      expect(greatestWithoutQuorum(cluster, 15_000)).toBe(0);
+      expectIntact(cluster);
+    },
+  );
 });
 
-describe('few copies', () => {
+describe('low replication', () => {
   it.each([
     [1, 'only 1 copy of each partition'],
     [2, 'only 2 copies of each partition'],
-  ])('are named where %i was asked for', (replicationFactor, phase) => {
+  ])('is reported when the replication factor is %i', (replicationFactor, phase) => {
     const cluster = settledCluster({ replicationFactor });
     const { partitions, ...status } = statusOf(cluster);
     expect(status).toMatchObject({ phase, awaited: 'nothing' });
     expect(partitions).toMatchObject({ fullyReplicated: 16, fewCopies: 16 });
   });
 
-  it('are not what a worker leaves that restarts, but one that stays away', () => {
+  it('is reported when a worker stays down, but not during a brief outage', () => {
     const cluster = settledCluster({ workers: 3 });
     expect(statusOf(cluster)).toMatchObject({ phase: 'fully replicated', partitions: { fewCopies: 0 } });
     cluster.worker('w1').kill();
@@ -89,8 +95,8 @@ describe('few copies', () => {
   });
 });
 
-describe('a replication factor that nobody chose', () => {
-  it('follows the workers up to three, and not back', () => {
+describe('the default replication factor', () => {
+  it('grows with the number of workers up to three, and never shrinks', () => {
     const cluster = settledCluster({ workers: 1, replicationFactor: null });
     expect(cluster.document?.replicationFactor).toBe(1);
     for (const id of ['w1', 'w2', 'w3']) cluster.addWorker(id);
@@ -105,14 +111,14 @@ describe('a replication factor that nobody chose', () => {
     expectIntact(cluster);
   });
 
-  it('is that of the workers that are expected when the ring is made', () => {
+  it('equals the number of expected workers when the ring is created', () => {
     const cluster = settledCluster({ workers: 2, replicationFactor: null });
     expect(cluster.document?.partitions.every(({ voters }) => voters.length === 2)).toBe(true);
   });
 });
 
-describe('workers before the first ring', () => {
-  it('are starting as long as nobody has heard of them, and lost once somebody had', () => {
+describe('workers before bootstrap', () => {
+  it('are reported as starting until first contact, and as lost only after it', () => {
     const cluster = new FakeCluster();
     const workers = [...cluster.workers.values()];
     for (const worker of workers) worker.alive = false;

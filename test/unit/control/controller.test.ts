@@ -1,14 +1,11 @@
-/**
- * The controller over a cluster of fake workers: from nothing to a first ring, and through everything that
- * can befall it.
- */
+/** Tests the controller against a cluster of fake workers: bootstrap, failures and topology changes. */
 import { describe, expect, it } from '@jest/globals';
 import { noPartitions } from '../../../core/control/status/cluster-status.js';
 import { expectFull, expectIntact, holders, primaries, settledCluster } from './expectations.js';
 import { FakeCluster } from './fake-cluster.js';
 
-describe('first ring', () => {
-  it('gives every partition a configuration that all its voters hold', () => {
+describe('the initial ring', () => {
+  it('gives every partition a configuration with all voters in sync', () => {
     const cluster = settledCluster();
     expectIntact(cluster);
     for (const { epoch, voters } of cluster.document?.partitions ?? []) {
@@ -18,7 +15,7 @@ describe('first ring', () => {
     expect(cluster.controllers.get('c1')?.status().phase).toBe('fully replicated');
   });
 
-  it('waits for a majority that suffices for the replication factor', () => {
+  it('waits for a majority of workers that satisfies the replication factor', () => {
     const cluster = new FakeCluster({ workers: 5 });
     for (const id of ['w2', 'w3', 'w4']) cluster.worker(id).alive = false;
     cluster.startController();
@@ -29,17 +26,17 @@ describe('first ring', () => {
     expectFull(cluster);
   });
 
-  it('is idle once it is made', () => {
+  it('stays unchanged in an idle cluster', () => {
     const cluster = settledCluster();
     cluster.run(3_000);
     const { swaps, document } = cluster;
     cluster.run(60_000);
-    // The controller saves its metadata about the stores once a minute.
+    // The controller saves its metadata about the local stores once a minute.
     expect(cluster.swaps).toBeLessThanOrEqual(swaps + 1);
     expect(cluster.document?.partitions).toEqual(document?.partitions);
   });
 
-  it('is made by one of two controllers that begin together', () => {
+  it('is created once when two controllers start concurrently', () => {
     const cluster = new FakeCluster();
     cluster.startController('c1');
     cluster.startController('c2');
@@ -49,8 +46,8 @@ describe('first ring', () => {
   });
 });
 
-describe('a worker that ends', () => {
-  it('loses its primaries to others, and nothing is lost', () => {
+describe('a worker that crashes', () => {
+  it('has its primaries failed over without data loss', () => {
     const cluster = settledCluster();
     cluster.worker('w1').kill();
     const served = () => primaries(cluster, 'w1') === 0;
@@ -61,7 +58,7 @@ describe('a worker that ends', () => {
     expectIntact(cluster);
   });
 
-  it('is replaced on the others after a while', () => {
+  it('has its replicas rebuilt on other workers after the replacement delay', () => {
     const cluster = settledCluster();
     cluster.worker('w1').kill();
     cluster.run(4_000);
@@ -71,7 +68,7 @@ describe('a worker that ends', () => {
     expectIntact(cluster);
   });
 
-  it('gets its share again when it comes back, and brings nothing stale with it', () => {
+  it('regains its share of replicas when it returns, without stale data', () => {
     const cluster = settledCluster();
     cluster.worker('w1').kill();
     cluster.run(1_000);
@@ -86,7 +83,7 @@ describe('a worker that ends', () => {
     expectIntact(cluster);
   });
 
-  it('that restarts at once leads again only under a new epoch', () => {
+  it('and restarts immediately becomes primary again only in a new epoch', () => {
     const cluster = settledCluster();
     const before = structuredClone(cluster.document);
     const worker = cluster.worker('w2');
@@ -102,7 +99,7 @@ describe('a worker that ends', () => {
     expectIntact(cluster);
   });
 
-  it('without its disk is filled again at once, as a learner first', () => {
+  it('and loses its disk is rebuilt without waiting for the replacement delay', () => {
     const cluster = settledCluster({ limits: { replacementDelayMs: 600_000 } });
     const worker = cluster.worker('w2');
     worker.kill();
@@ -117,8 +114,8 @@ describe('a worker that ends', () => {
   });
 });
 
-describe('more than a worker', () => {
-  it('two of three: what has no quorum is said, and works again when one returns', () => {
+describe('multiple worker failures', () => {
+  it('reports lost quorum while two of three are down, and recovers when one returns', () => {
     const cluster = settledCluster({ workers: 3, limits: { replacementDelayMs: 600_000 } });
     cluster.worker('w0').kill();
     cluster.worker('w1').kill();
@@ -134,7 +131,7 @@ describe('more than a worker', () => {
     expectIntact(cluster);
   });
 
-  it('two of three without their disks: never served again from what is left', () => {
+  it('does not resume service from the remaining replica when two of three disks are lost', () => {
     const cluster = settledCluster({ workers: 3 });
     for (const id of ['w0', 'w1']) {
       cluster.worker(id).kill();
@@ -145,7 +142,7 @@ describe('more than a worker', () => {
     expect(cluster.controllers.get('c1')?.status().partitions.withoutQuorum).toBe(cluster.partitionCount);
   });
 
-  it('all at once, and back', () => {
+  it('recovers when all workers crash and restart', () => {
     const cluster = settledCluster();
     for (const worker of cluster.workers.values()) worker.kill();
     cluster.run(2_000);
@@ -157,7 +154,7 @@ describe('more than a worker', () => {
 });
 
 describe('other replication factors', () => {
-  it('two of two: a worker that lost its disk is filled again from the other', () => {
+  it('with two replicas, rebuilds a worker that lost its disk from the other replica', () => {
     const cluster = settledCluster({ replicationFactor: 2 });
     const worker = cluster.worker('w1');
     worker.kill();
@@ -167,7 +164,7 @@ describe('other replication factors', () => {
     expectIntact(cluster);
   });
 
-  it('two of two: a worker that stays away is replaced', () => {
+  it('with two replicas, replaces a worker that stays down', () => {
     const cluster = settledCluster({ replicationFactor: 2 });
     cluster.worker('w1').kill();
     cluster.run(10_000);
@@ -176,7 +173,7 @@ describe('other replication factors', () => {
     expectIntact(cluster);
   });
 
-  it.each([1, 4, 5])('%i voters: a restart and a drain', (replicationFactor) => {
+  it.each([1, 4, 5])('with %i voters, survives a restart and a drain', (replicationFactor) => {
     const cluster = settledCluster({ replicationFactor, workers: 6 });
     cluster.worker('w1').kill();
     cluster.worker('w1').start();
@@ -188,7 +185,7 @@ describe('other replication factors', () => {
     expectIntact(cluster);
   });
 
-  it('five voters: two workers away at once', () => {
+  it('with five voters, survives two concurrent worker failures', () => {
     const cluster = settledCluster({ replicationFactor: 5, workers: 7 });
     cluster.worker('w1').kill();
     cluster.worker('w2').kill();
@@ -200,12 +197,12 @@ describe('other replication factors', () => {
   });
 });
 
-describe('another replication factor is wished', () => {
+describe('changing the replication factor', () => {
   it.each([
     [3, 2],
     [2, 3],
     [3, 5],
-  ])('%i, then %i', (before, after) => {
+  ])('converges from %i to %i', (before, after) => {
     const cluster = settledCluster({ replicationFactor: before, workers: 5 });
     cluster.stopController('c1');
     cluster.options.replicationFactor = after;
@@ -217,13 +214,13 @@ describe('another replication factor is wished', () => {
   });
 });
 
-describe('the count of what lacks a replica', () => {
+describe('the count of under-replicated partitions', () => {
   const counts = (cluster: FakeCluster) => {
     const { underReplicated, settling } = cluster.controllers.get('c1')?.status().partitions ?? noPartitions;
     return { underReplicated, settling };
   };
 
-  it('does not rise by planned moves, after which nothing is missing', () => {
+  it('includes only settling partitions during a drain', () => {
     const cluster = settledCluster();
     let settling = 0;
     cluster.wish('w2', 'remove');
@@ -237,7 +234,7 @@ describe('the count of what lacks a replica', () => {
     expect(settling).toBeGreaterThan(0);
   });
 
-  it('rises with a loss, and falls when all is seen level again', () => {
+  it('rises when a worker fails, and falls once all replicas are in sync again', () => {
     const cluster = settledCluster();
     cluster.worker('w2').kill();
     expect(cluster.runUntil(() => counts(cluster).underReplicated > 0, 5_000)).toBeGreaterThan(0);
@@ -250,8 +247,8 @@ describe('the count of what lacks a replica', () => {
   });
 });
 
-describe('wishes', () => {
-  it('a worker that shall restart hands its primaries over and keeps its replicas', () => {
+describe('desired worker state and worker health', () => {
+  it('a worker marked for restart hands over its primaries and keeps its replicas', () => {
     const cluster = settledCluster();
     const held = holders(cluster, 'w1');
     cluster.wish('w1', 'restart');
@@ -264,7 +261,7 @@ describe('wishes', () => {
     expectIntact(cluster);
   });
 
-  it('a worker that is stopping hands its primaries over at once', () => {
+  it('a worker that is shutting down hands over its primaries immediately', () => {
     const cluster = settledCluster();
     cluster.worker('w1').leaving = true;
     expect(cluster.runUntil(() => primaries(cluster, 'w1') === 0, 3_000)).toBeGreaterThan(0);
@@ -272,7 +269,7 @@ describe('wishes', () => {
     expectIntact(cluster);
   });
 
-  it('a worker that shall go gives up everything, and is forgotten', () => {
+  it('a worker marked for removal is drained, then removed from the ring', () => {
     const cluster = settledCluster();
     cluster.wish('w1', 'remove');
     expect(cluster.runUntil(() => holders(cluster, 'w1') === 0, 60_000)).toBeGreaterThan(0);
@@ -284,7 +281,7 @@ describe('wishes', () => {
     expectIntact(cluster);
   });
 
-  it('a worker is kept while the others are too few for the replication factor', () => {
+  it('a worker is not drained if too few would remain for the replication factor', () => {
     const cluster = settledCluster({ workers: 3 });
     cluster.wish('w1', 'remove');
     cluster.run(20_000);
@@ -292,7 +289,7 @@ describe('wishes', () => {
     expectIntact(cluster);
   });
 
-  it('a worker that joins takes its share, a few copies at a time', () => {
+  it('a new worker receives its share of replicas, within the concurrent transfer limit', () => {
     const cluster = settledCluster();
     cluster.addWorker('w9');
     let copies = 0;
@@ -309,7 +306,7 @@ describe('wishes', () => {
     expectIntact(cluster);
   });
 
-  it('a damaged table leads nothing until it is replaced', () => {
+  it('a corrupt replica is not primary until it is rebuilt', () => {
     const cluster = settledCluster();
     const partition = cluster.document?.partitions.findIndex(({ primary }) => primary.id === 'w1') ?? -1;
     cluster.worker('w1').corrupt.add(partition);
@@ -322,7 +319,7 @@ describe('wishes', () => {
     expectIntact(cluster);
   });
 
-  it('a full disk leads nothing', () => {
+  it('a worker with a full disk has no primaries', () => {
     const cluster = settledCluster();
     cluster.worker('w1').diskFull = true;
     expect(cluster.runUntil(() => primaries(cluster, 'w1') === 0, 5_000)).toBeGreaterThan(0);
@@ -333,8 +330,8 @@ describe('wishes', () => {
   });
 });
 
-describe('a network that is cut', () => {
-  it('moves the primaries of a worker that reaches the controller but not its backups', () => {
+describe('during a network partition, the controller', () => {
+  it('moves the primaries of a worker that reaches the controller but not its followers', () => {
     const cluster = settledCluster();
     for (const id of ['w0', 'w2', 'w3']) cluster.cut('w1', id);
     expect(cluster.runUntil(() => primaries(cluster, 'w1') === 0, 10_000)).toBeGreaterThan(0);
@@ -345,7 +342,7 @@ describe('a network that is cut', () => {
     expectIntact(cluster);
   });
 
-  it('keeps the primaries of a worker that only the controller does not reach, and speaks through others', () => {
+  it('keeps the primaries of a worker that only it cannot reach, and relays through other workers', () => {
     const cluster = settledCluster();
     const before = primaries(cluster, 'w1');
     cluster.cut('c1', 'w1');
@@ -356,7 +353,7 @@ describe('a network that is cut', () => {
     expectIntact(cluster);
   });
 
-  it('finds a worker again that came back to its peers alone', () => {
+  it('rediscovers a restarted worker that is reachable only through its peers', () => {
     const cluster = settledCluster({ workers: 3, limits: { replacementDelayMs: 600_000 } });
     cluster.worker('w1').kill();
     cluster.run(3_000);
@@ -367,13 +364,13 @@ describe('a network that is cut', () => {
     expect(workers.find(({ id }) => id === 'w1')?.state).toBe('ready');
     expectIntact(cluster);
     cluster.worker('w2').kill();
-    // A restarted store votes only if a controller, or every other voter, can check it.
+    // A restarted local store votes only if a controller, or every other voter, can validate it.
     cluster.heal();
     cluster.run(3_000);
     expectIntact(cluster);
   });
 
-  it('fails a worker over that nobody reaches', () => {
+  it('fails over a fully isolated worker', () => {
     const cluster = settledCluster();
     for (const id of ['w0', 'w2', 'w3', 'c1']) cluster.cut('w1', id);
     const took = cluster.runUntil(() => primaries(cluster, 'w1') === 0, 10_000);

@@ -20,19 +20,19 @@ function clockAt(wall: number, now = 0): EpochClock {
   return epochs;
 }
 
-describe('who takes over', () => {
-  it('begins at the clock’s value, and counts on from there', () => {
+describe('a controller that takes over', () => {
+  it('starts epochs at the clock value and increments from there', () => {
     const epochs = clockAt(today);
     expect(epochs.next(41)).toBe(clockToday + 1);
     expect(epochs.next(clockToday + 1)).toBe(clockToday + 2);
   });
 
-  it('begins above all epochs that were used before everything was restored', () => {
+  it('starts above all epochs used before the whole cluster was rolled back', () => {
     const used = clockAt(today).next(41) + 5;
     expect(clockAt(today + 1_000).next(41)).toBeGreaterThan(used);
   });
 
-  it('begins anew where an older document has taken the place of the one it knew', () => {
+  it('rereads the clock when an older ring has replaced the one it knew', () => {
     const epochs = clockAt(today);
     epochs.next(41);
     epochs.tell(dayMs, today + dayMs);
@@ -42,7 +42,7 @@ describe('who takes over', () => {
   });
 });
 
-it('one backup restored twice has versions above all that the first of the two stores gave out', () => {
+it('gives a second restore of a backup higher epochs than any that the first restore used', () => {
   const highest = clockToday - 100;
   const first = restoredEpoch(highest, today);
   const later = today + 600_000;
@@ -51,18 +51,18 @@ it('one backup restored twice has versions above all that the first of the two s
   expect(restoredEpoch(highest, later)).toBeGreaterThan(used);
 });
 
-describe('a counter above the clock', () => {
-  it('of a document whose counter is far ahead of the clock: continues immediately, one wrap higher', () => {
+describe('an epoch counter that is ahead of the clock', () => {
+  it('continues immediately, one wrap higher, if it is far ahead', () => {
     const rebuilt = turn + 73;
     const epochs = clockAt(today);
     expect(epochs.next(rebuilt)).toBe(turn + clockToday + 1);
     expect(epochs.isFree(rebuilt, false)).toBe(true);
     expect(epochs.isFree(rebuilt, true)).toBe(true);
-    // Each time that everything is restored, later is higher there too.
+    // In the higher wrap, too, a later rollback of the whole cluster gets higher epochs.
     expect(clockAt(today + dayMs).next(rebuilt)).toBeGreaterThan(epochs.next(rebuilt) + leadMax);
   });
 
-  it('stays on its turn for as long as it is used', () => {
+  it('stays in the same wrap for decades', () => {
     let counter = turn + 73;
     for (let year = 0; year < 40; year += 1) {
       const passedMs = year * 365 * dayMs;
@@ -71,13 +71,13 @@ describe('a counter above the clock', () => {
     }
   });
 
-  it('by as much as clocks differ: just goes on', () => {
+  it('increments normally if the difference is within clock skew', () => {
     const epochs = clockAt(today - 30_000);
     expect(epochs.next(clockToday)).toBe(clockToday + 1);
     expect(epochs.isFree(clockToday, true)).toBe(true);
   });
 
-  it('since a clock was a day ahead: goes on at once', () => {
+  it('continues immediately if a clock was a day ahead', () => {
     const epochs = clockAt(today);
     const ahead = clockToday + (dayMs / 1_000) * 16;
     expect(epochs.next(ahead)).toBe(turn + clockToday + 1);
@@ -85,13 +85,16 @@ describe('a counter above the clock', () => {
   });
 });
 
-it.each([0, Date.UTC(2025, 11, 31), 1e17, Number.NaN])('a clock that shows %d says nothing', (wall) => {
-  const epochs = clockAt(wall);
-  expect(epochs.next(41)).toBe(42);
-  expect(epochs.isFree(41, true)).toBe(true);
-});
+it.each([0, Date.UTC(2025, 11, 31), 1e17, Number.NaN])(
+  'ignores an implausible clock reading of %d',
+  (wall) => {
+    const epochs = clockAt(wall);
+    expect(epochs.next(41)).toBe(42);
+    expect(epochs.isFree(41, true)).toBe(true);
+  },
+);
 
-it('never falls, and leaves room for the numbers of copies', () => {
+it('never lowers the counter, and leaves headroom for snapshot transfer numbers', () => {
   const counters = fc.double({ min: 0, max: 2 ** 42, noNaN: true }).map(Math.floor);
   fc.assert(
     fc.property(counters, fc.double({ min: 0, max: 1e15, noNaN: true }), (least, wall) => {
@@ -102,8 +105,8 @@ it('never falls, and leaves room for the numbers of copies', () => {
   );
 });
 
-describe('attempts', () => {
-  it('are held up when they outrun the clock, planned ones first', () => {
+describe('reconfigurations', () => {
+  it('are throttled when epochs outrun the clock, planned ones first', () => {
     const epochs = clockAt(today);
     epochs.next(41);
     expect(epochs.isFree(clockToday + 15, true)).toBe(true);
@@ -115,7 +118,7 @@ describe('attempts', () => {
     expect(epochs.isFree(clockToday + leadMax, false)).toBe(true);
   });
 
-  it('are not held up by a wall clock that is set back', () => {
+  it('are not throttled by a wall clock that is set back', () => {
     const epochs = clockAt(today);
     expect(epochs.isFree(clockToday + 100, false)).toBe(true);
     epochs.tell(10_000, today - dayMs);
@@ -123,8 +126,8 @@ describe('attempts', () => {
   });
 });
 
-describe('a document that is made or rebuilt', () => {
-  it('is gone on with at once by the controller that rebuilt it, also a turn higher', () => {
+describe('a created or recovered ring', () => {
+  it('is usable immediately by the controller that recovered it, even one wrap higher', () => {
     const epochs = clockAt(today);
     const known = epochs.next(clockToday + 3);
     const { epochCounter } = epochs.countersAbove({ version: 9, epochCounter: known });
@@ -133,14 +136,14 @@ describe('a document that is made or rebuilt', () => {
     expect(epochs.isFree(epochCounter, false)).toBe(true);
   });
 
-  it('counts from 1 where no clock was set and nothing was seen', () => {
+  it('starts at version 1 when the clock is unset and no earlier ring is known', () => {
     expect(clockAt(0).countersAbove({ version: 0, epochCounter: 0 })).toEqual({
       version: 1,
       epochCounter: 0,
     });
   });
 
-  it('has numbers at the clock, above all that the one before it may have had', () => {
+  it('derives its counters from the clock, above any that its predecessor may have used', () => {
     const made = clockAt(today).countersAbove({ version: 0, epochCounter: 0 });
     expect(made).toEqual({ version: clockToday + 1, epochCounter: clockToday });
     const again = clockAt(today + 10_000).countersAbove(made);
@@ -148,7 +151,7 @@ describe('a document that is made or rebuilt', () => {
     expect(again.epochCounter).toBeGreaterThanOrEqual(made.epochCounter + unheardMax);
   });
 
-  it('is no further ahead of the clock than a restore right after it could bear', () => {
+  it('is never so far ahead of the clock that an immediate restore would reuse epochs', () => {
     const made = clockAt(today).countersAbove({ version: 0, epochCounter: 0 });
     const again = clockAt(today).countersAbove(made);
     expect(again.epochCounter).toBe(turn + clockToday);

@@ -1,9 +1,8 @@
-/**
- * What tests of the controller expect of a cluster of fake workers.
- */
+/** Setup helpers and assertions for controller tests that use a `FakeCluster`. */
 import { expect } from '@jest/globals';
 import { FakeCluster } from './fake-cluster.js';
 
+/** Starts a cluster, waits until it is fully replicated, and writes once to every partition. */
 export function settledCluster(options: ConstructorParameters<typeof FakeCluster>[0] = {}): FakeCluster {
   const cluster = new FakeCluster(options);
   cluster.startController();
@@ -12,6 +11,7 @@ export function settledCluster(options: ConstructorParameters<typeof FakeCluster
   return cluster;
 }
 
+/** Returns whether a controller reports every partition as fully replicated and none as moving. */
 export function isFull(cluster: FakeCluster): boolean {
   for (const controller of cluster.controllers.values()) {
     const { partitions } = controller.status();
@@ -21,22 +21,28 @@ export function isFull(cluster: FakeCluster): boolean {
   return false;
 }
 
+/** Runs the cluster until it is fully replicated. Throws if that takes longer than `withinMs`. */
 export function expectFull(cluster: FakeCluster, withinMs = 60_000): void {
   const took = cluster.runUntil(() => isFull(cluster), withinMs);
   if (took < 0) throw new Error(JSON.stringify([...cluster.controllers.values()].map((c) => c.status())));
 }
 
+/**
+ * Asserts that no acknowledged write is lost, every partition accepts writes, and no controller has halted.
+ */
 export function expectIntact(cluster: FakeCluster): void {
   expect(cluster.lostWrites()).toEqual([]);
   expect(cluster.writeAll()).toBe(cluster.partitionCount);
   expect(cluster.stops).toEqual([]);
 }
 
+/** Returns the number of partitions in which worker `id` is a voter. */
 export function holders(cluster: FakeCluster, id: string): number {
   const partitions = cluster.document?.partitions ?? [];
   return partitions.filter((partition) => partition.voters.some((voter) => voter.id === id)).length;
 }
 
+/** Returns the number of partitions in which worker `id` is the primary. */
 export function primaries(cluster: FakeCluster, id: string): number {
   return cluster.document?.partitions.filter((partition) => partition.primary.id === id).length ?? 0;
 }

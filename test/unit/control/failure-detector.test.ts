@@ -1,4 +1,4 @@
-/** What the failure detector makes of silence: of one worker, and of all. */
+/** Tests how the failure detector handles missed heartbeats from one worker and from all workers. */
 import { describe, expect, it } from '@jest/globals';
 import type { ControlEffect } from '../../../core/control/control-event.js';
 import { FailureDetector } from '../../../core/control/workers/failure-detector.js';
@@ -29,7 +29,7 @@ class Watched {
     }
   }
 
-  /** Time passes, and every probe goes without an answer; `heard` speak all the while. */
+  /** Advances time by `ms` with every probe timing out. Only the workers in `heard` send heartbeats. */
   silence(ms: number, ...heard: string[]): void {
     for (const end = this.now + ms; this.now < end; this.now += tickMs) {
       this.hear(...heard);
@@ -48,8 +48,8 @@ function watched(...ids: string[]): Watched {
   return scene;
 }
 
-describe('silence', () => {
-  it('of one is awaited by nobody', () => {
+describe('missed heartbeats', () => {
+  it('from a single worker get no grace period', () => {
     const scene = watched('a', 'b');
     scene.silence(2 * suspicionMs, 'b');
     expect(scene.facts('a')).toMatchObject({
@@ -59,7 +59,7 @@ describe('silence', () => {
     });
   });
 
-  it('of all is awaited, until a while after the first word of anybody', () => {
+  it('from all workers get a grace period that ends shortly after the first one responds', () => {
     const scene = watched('a', 'b', 'c');
     scene.silence(2 * suspicionMs);
     for (const id of ['a', 'b', 'c']) {
@@ -75,7 +75,7 @@ describe('silence', () => {
     expect(scene.facts('a').awaitedUntil).toBe(awaitedUntil);
   });
 
-  it('after that is silence of one again', () => {
+  it('from a single worker get no grace period after a total outage has ended', () => {
     const scene = watched('a', 'b');
     scene.silence(2 * suspicionMs);
     scene.hear('a', 'b');

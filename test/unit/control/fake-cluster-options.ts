@@ -1,15 +1,18 @@
-/** How many workers, partitions and copies a fake cluster has, and what its clocks show. */
+/** Options of a `FakeCluster`: topology, limits and clocks. */
 import type { Limits } from '../../../core/limits.js';
 
 export interface FakeClusterOptions {
   workers?: number;
   partitionCount?: number;
-  /** Null: nobody has chosen one. */
+  /** Null leaves the replication factor unspecified, so that the controller picks it. */
   replicationFactor?: number | null;
   limits?: Partial<Limits>;
   zones?: string[];
-  /** The latest data format that workers read, until they are restarted with another. */
+  /** The latest data format that workers support, until they are restarted with another. */
   readsFormat?: number;
-  /** What wall clocks show at the beginning; they are not set if it is left out. */
+  /**
+   * Initial wall clock time, in milliseconds since the Unix epoch. If omitted, clocks are unset and start at
+   * 0.
+   */
   clockSetAt?: number;
 }

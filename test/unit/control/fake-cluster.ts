@@ -1,6 +1,6 @@
 /**
- * Workers, a ring store and controllers on one queue of events in virtual time: the shipping controller runs
- * above its ports, everything below them is simple enough to be right.
+ * A cluster of fake workers, a ring store and controllers, driven by one event queue in virtual time. The
+ * production controller runs unchanged, and its ports are implemented by deliberately simple fakes.
  */
 import { limitProblems, defaultLimits } from '../../../core/limits.js';
 import type { Limits } from '../../../core/limits.js';
@@ -15,7 +15,7 @@ import type { WorkerExpectation, Links, RingStore, SwapOutcome } from '../../../
 import type { FakeClusterOptions } from './fake-cluster-options.js';
 import { FakeWorker } from './fake-worker.js';
 
-/** What a worker needs of the cluster around it. */
+/** The parts of `FakeCluster` that a `FakeWorker` uses. */
 export type WorkerDependencies = Pick<
   FakeCluster,
   | 'after'
@@ -35,7 +35,7 @@ interface Timer {
   run: () => void;
 }
 
-/** What the ring store does with one swap. */
+/** Outcome that the ring store injects for one compare-and-swap. */
 export type SwapFate = 'normal' | 'conflict' | 'lost' | 'doneUnanswered';
 
 export class FakeCluster {
@@ -48,15 +48,15 @@ export class FakeCluster {
   readonly limits: Limits;
   readonly acknowledged = new Map<number, string[]>();
   document: RingRecord | null = null;
-  /** Why nobody can read it; '' if all can. */
+  /** Reason why loading the ring fails, or '' if it succeeds. */
   unreadable = '';
   swaps = 0;
-  /** What a person gives to the controllers. */
+  /** The data loss confirmation code that an administrator has given to the controllers. */
   acceptedLoss = '';
   swapFate: (count: number) => SwapFate = () => 'normal';
-  /** From a swap that was carried out to its answer. */
+  /** Delay between executing a compare-and-swap and responding, in milliseconds. */
   swapAnswerMs = 5;
-  /** Pairs "a b" (sorted) that do not reach one another; controllers are named too. */
+  /** Pairs of workers or controllers that cannot reach each other, as "a b" in sorted order. */
   readonly cuts = new Set<string>();
   private revision = 0;
   private timers: Timer[] = [];
@@ -156,7 +156,7 @@ export class FakeCluster {
     if (relay !== undefined) this.after(2, () => controller.workerReport(worker.id, report, relay.id));
   }
 
-  /** Writes to every partition that is served; remembers what was acknowledged. */
+  /** Writes to every available partition, records the acknowledged writes, and returns their number. */
   writeAll(): number {
     let count = 0;
     for (let partition = 0; partition < this.partitionCount; partition += 1) {
@@ -303,8 +303,8 @@ export class FakeCluster {
   }
 
   /**
-   * What no document may ever do: use an epoch twice, name a configuration whose majority is not in sync and
-   * complete.
+   * Checks the invariants of a new ring: epochs never decrease, and a majority of each new configuration is
+   * in sync and has all acknowledged writes.
    */
   private checker(next: RingRecord): void {
     next.partitions.forEach((record, partition) => {
@@ -316,7 +316,7 @@ export class FakeCluster {
       if (!hasIdentity(record.voters, record.primary)) throw new Error('the primary is no voter');
       const caughtUp = record.voters.filter(({ id, storeId }) => {
         const worker = this.workers.get(id);
-        // One that is adopted was true before its disks were lost.
+        // During ring recovery, the configuration was valid before this disk was lost.
         if (this.document === null && worker?.storeId !== storeId) return true;
         const replica = worker?.storeId === storeId ? worker.replicas.get(partition) : undefined;
         return (
@@ -333,7 +333,7 @@ export class FakeCluster {
     });
   }
 
-  /** What none of these disks holds is lost, and nothing else. */
+  /** Stops expecting the acknowledged writes that none of the remaining voters has. */
   private acceptLoss({ voters }: PartitionRecord, partition: number): void {
     const held = voters.flatMap(({ id }) => this.workers.get(id)?.replicas.get(partition)?.log ?? []);
     const marks = (this.acknowledged.get(partition) ?? []).filter((mark) => held.includes(mark));
@@ -344,7 +344,7 @@ export class FakeCluster {
     return (this.acknowledged.get(partition) ?? []).every((mark) => log.includes(mark));
   }
 
-  /** Acknowledged writes that the serving primaries do not hold. */
+  /** Returns the acknowledged writes that are missing from the serving primaries. */
   lostWrites(): string[] {
     return [...this.acknowledged].flatMap(([partition, marks]) => {
       const holder = [...this.workers.values()].find((worker) => worker.serves(partition));
@@ -371,7 +371,7 @@ export class FakeCluster {
     this.now = end;
   }
 
-  /** Runs until `reached`; answers how long it took, or -1. */
+  /** Runs until `reached` returns true. Returns the elapsed milliseconds, or -1 on timeout. */
   runUntil(reached: () => boolean, withinMs: number): number {
     const start = this.now;
     while (!reached()) {

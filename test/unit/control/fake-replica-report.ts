@@ -1,4 +1,4 @@
-/** What a fake worker reports about one replica in its heartbeats. */
+/** Builds the replica report in the heartbeats of a `FakeWorker`. */
 import type { ReplicaReport } from '../../../core/protocol/control-message.js';
 import { sameIdentity } from '../../../core/ring/ring-record.js';
 import type { FakeWorker } from './fake-worker.js';

@@ -1,14 +1,14 @@
-/** What a fake worker knows of a partition. */
+/** Per-partition state of a `FakeWorker`. */
 import type { Identity } from '../../../core/ring/ring-record.js';
 
-/** What a fake worker keeps of one partition. */
+/** A fake worker's replica of one partition. */
 export interface FakeReplica {
   promisedEpoch: number;
   syncedEpoch: number;
-  /** One mark per entry. */
+  /** One unique string per log entry. */
   log: string[];
   commitSeq: number;
-  /** A backup's grant of a read lease: a fence is answered after this. */
+  /** Expiry time of the read lease granted as a follower. The response to a fence is delayed until then. */
   grantUntil: number;
 }
 
@@ -16,7 +16,7 @@ export function newFakeReplica(): FakeReplica {
   return { promisedEpoch: 0, syncedEpoch: 0, log: [], commitSeq: 0, grantUntil: -Infinity };
 }
 
-/** What a worker was told to lead. */
+/** State of a `lead` command that the worker has accepted. */
 export interface Lead {
   epoch: number;
   voters: Identity[];

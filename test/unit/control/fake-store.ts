@@ -1,4 +1,6 @@
-/** The local store of a fake worker: its runs, its right to vote, and the controller's commands for it. */
+/**
+ * The local store of a fake worker: its boots, its vote eligibility, and the controller's commands for it.
+ */
 import type { ControlRequestOf, WorkerReportOf } from '../../../core/protocol/control-message.js';
 import type { StoreRun } from '../../../core/protocol/log-command.js';
 
@@ -10,7 +12,7 @@ export class FakeStore {
 
   constructor(private readonly owner: { id: string; storeId: string; bootCount: number; runId: string }) {}
 
-  /** Starts a run, which cannot vote until a controller has confirmed it. */
+  /** Starts a new boot, which cannot vote until a controller has confirmed it. */
   open(): void {
     const { bootCount, runId } = this.owner;
     this.runs.push({ bootCount, runId, begunAt: 0 });
@@ -18,12 +20,12 @@ export class FakeStore {
     this.doubt = '';
   }
 
-  /** @param reachesAllVoters - Whether every other voter can check this run in place of a controller. */
+  /** @param reachesAllVoters - Whether every other voter can validate this boot in place of a controller. */
   mayVote(reachesAllVoters = false): boolean {
     return (this.isConfirmed || reachesAllVoters) && this.doubt === '';
   }
 
-  /** Returns whether a command is addressed to the current run. */
+  /** Returns whether a command is addressed to the current boot. */
   isTarget({ storeId, runId }: { storeId: string; runId: string }): boolean {
     return storeId === this.owner.storeId && runId === this.owner.runId;
   }
@@ -39,7 +41,7 @@ export class FakeStore {
     this.isConfirmed ||= this.doubt === '';
   }
 
-  /** Returns the report to send with a heartbeat, or null if the store has its vote and nothing has changed. */
+  /** Returns the report to send with a heartbeat, or null if the store can vote and nothing has changed. */
   takeReport(isFull: boolean): WorkerReportOf<'store'> | null {
     if (!isFull && this.mayVote() && this.hasReportedVote) return null;
     this.hasReportedVote = this.mayVote();

@@ -1,6 +1,6 @@
 /**
- * A worker as the controller sees one: simple enough to read at a glance, honest about fences, positions,
- * syncs and identities. Logs are lists of marks; a sync copies the leader's.
+ * A minimal model of a worker for controller tests, accurate for fences, log positions, syncs and identities.
+ * A log is a list of unique strings, and a sync copies the leader's list.
  */
 import type {
   ControlRequest,
@@ -25,10 +25,10 @@ export class FakeWorker {
   runId = '';
   alive = true;
   leaving = false;
-  /** How long it takes to bring the voters of a partition that it leads up to date. */
+  /** Time to sync the voters of a partition that this worker leads, in milliseconds. */
   syncMs: (partition: number) => number = () => 4;
   diskFull = false;
-  /** Partitions with a damaged row, until a copy has replaced them. */
+  /** Partitions that are reported as having a corrupt row. */
   readonly corrupt = new Set<number>();
   ring: RingRecord | null = null;
   replicas = new Map<number, FakeReplica>();
@@ -99,7 +99,7 @@ export class FakeWorker {
     );
   }
 
-  /** A write through this primary; answers whether it was acknowledged. */
+  /** Writes through this worker as primary and returns whether the write was acknowledged. */
   write(partition: number, mark: string): boolean {
     if (!this.serves(partition) || this.heldEpochs.has(partition)) return false;
     const record = this.record(partition);
@@ -166,7 +166,9 @@ export class FakeWorker {
     }
   }
 
-  /** Catching up, and a heartbeat that carries what changed. */
+  /**
+   * Syncs the followers and learners of the partitions it serves, then sends a heartbeat with the changes.
+   */
   beat(): void {
     if (!this.alive) return;
     for (const [partition] of this.replicas) {
@@ -273,7 +275,7 @@ export class FakeWorker {
     }
   }
 
-  /** Of the partitions that take no longer than `ms`. */
+  /** Syncs the voters of the partitions whose `syncMs` is at most `ms`. */
   private syncPeers(controller: string, requestId: number, epoch: number, ms: number): void {
     if (!this.alive) return;
     const partitions: number[] = [];

@@ -1,4 +1,4 @@
-/** A controller that is told to end leaves no partition between two configurations. */
+/** Checks that a controller that shuts down gracefully leaves no reconfiguration pending. */
 import { describe, expect, it } from '@jest/globals';
 import { expectFull, expectIntact, primaries, settledCluster } from './expectations.js';
 import type { FakeCluster } from './fake-cluster.js';
@@ -15,8 +15,8 @@ function inTheMiddleOfMoves(): FakeCluster {
   return cluster;
 }
 
-describe('a controller about to end', () => {
-  it('ends what partitions wait for, and moves no more', () => {
+describe('a controller that is shutting down', () => {
+  it('completes pending reconfigurations and starts no further handovers', () => {
     const cluster = inTheMiddleOfMoves();
     const controller = cluster.controllers.get('c1');
     expect(controller?.finish()).toBe(false);
@@ -29,7 +29,7 @@ describe('a controller about to end', () => {
     expectIntact(cluster);
   });
 
-  it('still fails over', () => {
+  it('still performs failovers', () => {
     const cluster = inTheMiddleOfMoves();
     cluster.controllers.get('c1')?.finish();
     cluster.worker('w2').kill();
@@ -38,7 +38,7 @@ describe('a controller about to end', () => {
     expectIntact(cluster);
   });
 
-  it('is followed by one that goes on', () => {
+  it('leaves the remaining handovers to its successor', () => {
     const cluster = inTheMiddleOfMoves();
     const controller = cluster.controllers.get('c1');
     cluster.runUntil(() => controller?.finish() === true, 10_000);

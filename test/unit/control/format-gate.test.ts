@@ -42,8 +42,8 @@ afterEach(() => {
   mendRules();
 });
 
-describe('a new format of data', () => {
-  it('is what a new cluster begins with', () => {
+describe('a new data format', () => {
+  it('is enabled from the start in a new cluster', () => {
     const cluster = settledCluster({ ...small, readsFormat: next });
     expect([formatOf(cluster), rollbackTo(cluster)]).toEqual([next, nextRelease]);
   });
@@ -55,7 +55,7 @@ describe('a new format of data', () => {
     expect(() => requireDataFormat({ formatVersion: next }, next)).not.toThrow();
   });
 
-  it('waits after an upgrade until the time for going back is over', () => {
+  it('is enabled after an upgrade only when the rollback window has ended', () => {
     const cluster = settledCluster(small);
     upgrade(cluster, ['w0', 'w1', 'w2']);
     cluster.run(2 * dayMs);
@@ -67,7 +67,7 @@ describe('a new format of data', () => {
     expectIntact(cluster);
   });
 
-  it('waits for a worker that is away: it may come back with the earlier release', () => {
+  it('is not enabled while a worker is down, because it may return with the earlier release', () => {
     const cluster = settledCluster({
       ...small,
       limits: { rollbackWindowMs: dayMs, replacementDelayMs: 5_000 },
@@ -82,12 +82,12 @@ describe('a new format of data', () => {
     expect(formatOf(cluster)).toBe(current);
   });
 
-  it('would otherwise leave replicas at workers that cannot follow', () => {
+  it('makes partitions unavailable on older workers when gate-needs-every-worker is disabled', () => {
     breakRule('gate-needs-every-worker');
     expect(() => settledCluster(small)).toThrow('8 partitions without quorum');
   });
 
-  it('keeps partitions from a worker of the earlier release that comes with an empty disk', () => {
+  it('keeps replicas off a worker that joins with the earlier release and an empty disk', () => {
     const cluster = settledCluster({ ...small, readsFormat: next });
     cluster.worker('w3').kill();
     cluster.worker('w3').start({ readsFormat: current, wiped: true });
@@ -97,7 +97,7 @@ describe('a new format of data', () => {
     expectIntact(cluster);
   });
 
-  it('would otherwise send it copies for ever', () => {
+  it('lets replicas be assigned to such a worker when partitions-go-to-able-workers is disabled', () => {
     breakRule('partitions-go-to-able-workers');
     const cluster = settledCluster({ ...small, readsFormat: next });
     cluster.worker('w3').kill();

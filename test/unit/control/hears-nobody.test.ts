@@ -1,12 +1,18 @@
-/** Who hears nobody may be at fault itself: it does not fail over what is back in a moment. */
+/**
+ * A controller that receives no heartbeats may itself be partitioned, so it must not fail over workers that
+ * reappear shortly.
+ */
 import { describe, expect, it } from '@jest/globals';
 import { expectIntact, primaries, settledCluster } from './expectations.js';
 import type { FakeCluster } from './fake-cluster.js';
 
-describe('a controller that hears nobody for a while', () => {
+describe('a controller that temporarily reaches no worker', () => {
   const ids = ['w0', 'w1', 'w2', 'w3'];
 
-  /** Cut off until all count as lost; then those of `first` come back, and the others so much later. */
+  /**
+   * Isolates the controller until all workers are declared dead, reconnects those in `first`, and runs for
+   * `laterMs`.
+   */
   function backInTurn(first: string[], laterMs: number): FakeCluster {
     const cluster = settledCluster();
     for (const id of ids) cluster.cut('c1', id);
@@ -22,7 +28,7 @@ describe('a controller that hears nobody for a while', () => {
 
   const epochs = (cluster: FakeCluster) => cluster.document?.partitions.map(({ epoch }) => epoch);
 
-  it('fails nothing over that is back soon after the first', () => {
+  it('does not fail over a worker that reconnects soon after the others', () => {
     const before = epochs(settledCluster());
     const cluster = backInTurn(['w0', 'w1', 'w2'], 1_000);
     cluster.heal();
@@ -31,7 +37,7 @@ describe('a controller that hears nobody for a while', () => {
     expectIntact(cluster);
   });
 
-  it('fails over what does not come back', () => {
+  it('fails over a worker that does not reconnect', () => {
     const cluster = backInTurn(['w0', 'w1', 'w2'], 0);
     cluster.worker('w3').kill();
     const took = cluster.runUntil(() => primaries(cluster, 'w3') === 0, 10_000);

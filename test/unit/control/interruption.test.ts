@@ -1,7 +1,7 @@
 /**
- * The same end is reached whatever is interrupted: every swap of the document in turn conflicts, gets lost,
- * or is done without an answer; the controller is killed at every instant of a failover; two controllers do
- * it at once.
+ * Checks that the cluster converges despite interruptions: each ring compare-and-swap in turn conflicts, is
+ * lost, or succeeds without a response; the controller is killed at each step of a failover; or two
+ * controllers run concurrently.
  */
 import { describe, expect, it } from '@jest/globals';
 import { unheardMax } from '../../../core/control/ring/epoch-clock.js';
@@ -11,7 +11,7 @@ import type { SwapFate } from './fake-cluster.js';
 
 const small = { partitionCount: 4, workers: 4 };
 
-/** First ring, a failover, a replacement, a drain: every kind of change of the document. */
+/** Runs a scenario with every kind of ring update: bootstrap, failover, replacement and drain. */
 function wholeStory(cluster: FakeCluster, controllers: string[]): void {
   for (const name of controllers) cluster.startController(name);
   cluster.run(8_000);
@@ -40,13 +40,13 @@ function swapsOfTheStory(): number {
   return cluster.swaps;
 }
 
-describe('every swap of the document in turn', () => {
+describe('ring updates', () => {
   const swaps = swapsOfTheStory();
 
-  it('is a story with many', () => expect(swaps).toBeGreaterThan(20));
+  it('number more than 20 in the test scenario', () => expect(swaps).toBeGreaterThan(20));
 
   for (const fate of ['conflict', 'lost', 'doneUnanswered'] as SwapFate[]) {
-    it(`may end as: ${fate}`, () => {
+    it(`converge when any one of them has the outcome ${fate}`, () => {
       for (let failing = 1; failing <= swaps; failing += 1) {
         const cluster = new FakeCluster(small);
         cluster.swapFate = (count) => (count === failing ? fate : 'normal');
@@ -56,7 +56,7 @@ describe('every swap of the document in turn', () => {
     }, 300_000);
   }
 
-  it('may be answered later than it should, for good', () => {
+  it('converge when every response arrives after the timeout', () => {
     const cluster = settledCluster(small);
     cluster.swapAnswerMs = 3 * cluster.limits.casMs;
     cluster.worker('w1').kill();
@@ -68,7 +68,7 @@ describe('every swap of the document in turn', () => {
     expectIntact(cluster);
   });
 
-  it('may be answered too late every other time', () => {
+  it('converge when every second response arrives after the timeout', () => {
     const cluster = settledCluster(small);
     cluster.swapFate = (count) => {
       cluster.swapAnswerMs = count % 2 === 0 ? 5 : 2 * cluster.limits.casMs;
@@ -84,7 +84,7 @@ describe('every swap of the document in turn', () => {
     expectEnd(cluster);
   });
 
-  it('may fail for a while', () => {
+  it('converge after a temporary ring store outage', () => {
     const cluster = new FakeCluster(small);
     let failing = false;
     cluster.swapFate = () => (failing ? 'lost' : 'normal');
@@ -102,7 +102,7 @@ describe('every swap of the document in turn', () => {
 });
 
 describe('a failover', () => {
-  it('has the document to itself: planned changes begin after it', () => {
+  it('completes before planned changes start', () => {
     const cluster = settledCluster({ partitionCount: 64 });
     const noted = (message: string, kind: string) =>
       cluster.notes.findIndex((note) => note.message === message && note.fields.kind === kind);
@@ -117,8 +117,8 @@ describe('a failover', () => {
   });
 });
 
-describe('a controller that is killed', () => {
-  it('at any instant of a failover is continued by the next', () => {
+describe('a controller crash', () => {
+  it('at any point of a failover is recovered from by the next controller', () => {
     for (let instant = 0; instant < 1_500; instant += 50) {
       const cluster = settledCluster(small);
       cluster.worker('w1').kill();
@@ -132,7 +132,7 @@ describe('a controller that is killed', () => {
     }
   }, 300_000);
 
-  it('at any instant of a planned move is continued by the next', () => {
+  it('at any point of a primary handover is recovered from by the next controller', () => {
     for (let instant = 0; instant < 400; instant += 10) {
       const cluster = settledCluster(small);
       cluster.worker('w1').leaving = true;
@@ -147,7 +147,7 @@ describe('a controller that is killed', () => {
     }
   }, 300_000);
 
-  it('leaves nothing for long that clients wait for: the next one finishes it at once', () => {
+  it('leaves pending reconfigurations that the next controller completes immediately', () => {
     let unfinished = 0;
     for (let instant = 0; instant < 400; instant += 10) {
       const cluster = settledCluster(small);
@@ -164,7 +164,7 @@ describe('a controller that is killed', () => {
     expect(unfinished).toBeGreaterThan(0);
   }, 300_000);
 
-  it('is continued by the next on slow disks too, with no more than one further fence', () => {
+  it('costs only one additional fence, even with slow disks', () => {
     const cluster = settledCluster({ partitionCount: 16, workers: 4 });
     for (const worker of cluster.workers.values()) worker.syncMs = () => 700;
     cluster.worker('w1').leaving = true;
@@ -179,7 +179,7 @@ describe('a controller that is killed', () => {
     expect(cluster.document?.epochCounter).toBe(before + 1);
   });
 
-  it('is missed by nobody while nothing happens', () => {
+  it('does not affect clients while the cluster is stable', () => {
     const cluster = settledCluster();
     cluster.stopController();
     for (let second = 0; second < 60; second += 1) {
@@ -193,8 +193,8 @@ describe('a controller that is killed', () => {
   });
 });
 
-describe('a leader that is slow to bring its partitions level', () => {
-  it('is not given up while one after the other becomes level', () => {
+describe('a leader that syncs its partitions slowly', () => {
+  it('does not time out as long as partitions keep completing', () => {
     const cluster = settledCluster({ partitionCount: 16, workers: 4 });
     for (const worker of cluster.workers.values()) {
       const turns = new Map<number, number>();
@@ -214,14 +214,14 @@ describe('a leader that is slow to bring its partitions level', () => {
   });
 });
 
-describe('two controllers at once', () => {
-  it('come to the same end', () => {
+describe('two concurrent controllers', () => {
+  it('converge on the same final state', () => {
     const cluster = new FakeCluster(small);
     wholeStory(cluster, ['c1', 'c2']);
     expectEnd(cluster);
   });
 
-  it('of which one began before there was a ring', () => {
+  it('converge when one started before the ring existed', () => {
     const cluster = new FakeCluster(small);
     for (const id of ['w0', 'w1', 'w2', 'w3']) cluster.cut('c1', id);
     cluster.startController('c1');
@@ -237,7 +237,7 @@ describe('two controllers at once', () => {
     expectIntact(cluster);
   });
 
-  it('come to rest', () => {
+  it('stop changing the ring once the cluster is balanced', () => {
     const cluster = new FakeCluster({ workers: 5 });
     cluster.startController('c1');
     cluster.run(3_000);
@@ -250,13 +250,13 @@ describe('two controllers at once', () => {
     cluster.run(180_000);
     const { swaps, document } = cluster;
     cluster.run(60_000);
-    // Each controller saves its metadata about the stores once a minute.
+    // Each controller saves its metadata about the local stores once a minute.
     expect(cluster.swaps).toBeLessThanOrEqual(swaps + 2);
     expect(cluster.document?.partitions).toEqual(document?.partitions);
     expectFull(cluster);
   }, 300_000);
 
-  it('of which one does not reach a worker that the other reaches', () => {
+  it('converge when one cannot reach workers that the other can', () => {
     const cluster = settledCluster(small);
     cluster.startController('c2');
     cluster.run(2_000);
@@ -271,8 +271,8 @@ describe('two controllers at once', () => {
   });
 });
 
-describe('a document that is not what it was', () => {
-  it('replaced by an older copy: it is rebuilt from what the workers hold', () => {
+describe('the persisted ring', () => {
+  it('is recovered from the workers when it was replaced by an older copy', () => {
     const cluster = settledCluster(small);
     const old = structuredClone(cluster.document);
     cluster.worker('w1').kill();
@@ -289,7 +289,7 @@ describe('a document that is not what it was', () => {
     expectIntact(cluster);
   });
 
-  it('unreadable: the controller does nothing and says why, once, until it can be read again', () => {
+  it('blocks the controller while it is unreadable, and the reason is logged once', () => {
     const cluster = settledCluster(small);
     cluster.stopController('c1');
     cluster.swaps = 0;
@@ -305,7 +305,7 @@ describe('a document that is not what it was', () => {
     expectFull(cluster);
   });
 
-  it('restored from an old copy: nothing is built on it before a worker has told what it holds', () => {
+  it('is not updated until a worker has reported, because it may be an older copy', () => {
     const cluster = settledCluster(small);
     for (const id of cluster.workers.keys()) cluster.worker(id).kill();
     cluster.stopController('c1');
@@ -319,7 +319,7 @@ describe('a document that is not what it was', () => {
     expect(cluster.swaps).toBeGreaterThan(0);
   });
 
-  it('lost while a worker is away: the newest ring that the others hold is adopted', () => {
+  it('is recovered from the other workers when it is lost while one worker is down', () => {
     const cluster = settledCluster(small);
     cluster.worker('w1').kill();
     cluster.run(4_000);
@@ -335,7 +335,7 @@ describe('a document that is not what it was', () => {
     expectIntact(cluster);
   });
 
-  it('lost while too many are away: the controller says whose volumes it waits for', () => {
+  it('is not recovered while too many workers are down, and the status lists them', () => {
     const cluster = settledCluster(small);
     cluster.stopController('c1');
     cluster.document = null;
@@ -351,7 +351,7 @@ describe('a document that is not what it was', () => {
     expectIntact(cluster);
   });
 
-  it('with a counter that the clock reaches in years: nothing waits', () => {
+  it('does not delay a failover when its epoch counter is years ahead of the clock', () => {
     const cluster = settledCluster({ ...small, clockSetAt: Date.UTC(2026, 11, 18) });
     cluster.stopController('c1');
     const before = cluster.document?.epochCounter ?? 0;
@@ -369,7 +369,7 @@ describe('a document that is not what it was', () => {
     expectIntact(cluster);
   });
 
-  it('lost under a controller that has nothing to do: it is rebuilt all the same', () => {
+  it('is recovered when it is lost while the controller is idle', () => {
     const cluster = settledCluster(small);
     cluster.document = null;
     cluster.run(30_000);
@@ -378,7 +378,7 @@ describe('a document that is not what it was', () => {
     expectIntact(cluster);
   });
 
-  it('lost together with a volume: both come back by themselves', () => {
+  it('is recovered automatically when it is lost together with one volume', () => {
     const cluster = settledCluster(small);
     cluster.stopController('c1');
     cluster.document = null;

@@ -1,6 +1,6 @@
 /**
- * What a controller holds a store against before it gets its vote. In the simulation peers compare it as
- * well, and mostly know as much.
+ * Tests how a controller validates a local store before allowing it to vote. The simulation covers this
+ * poorly, because there peers also validate the store and usually have the same information.
  */
 import { beforeEach, describe, expect, it } from '@jest/globals';
 import type { ControlEffect } from '../../../core/control/control-event.js';
@@ -17,7 +17,7 @@ import { Scene } from './planner-scene.js';
 type StoreReport = WorkerReportOf<'store'>;
 
 const storeId = 'sc';
-/** Its runs began at 0, 10 and 20. */
+/** Three boots, which started at positions 0, 10 and 20. */
 const runs = [1, 2, 3].map((bootCount) => ({
   bootCount,
   runId: `run-${bootCount}`,
@@ -36,7 +36,7 @@ beforeEach(() => {
   ({ record } = new Scene().view());
 });
 
-/** The store as its newest run tells of it, with the runs up to that one. */
+/** Builds the report that the local store sends in boot `bootCount`, listing all boots up to that one. */
 function reportOf(bootCount: number, change: Partial<StoreReport> = {}): StoreReport {
   const listed = runs.slice(0, bootCount);
   const run = { bootCount, runId: `run-${bootCount}` };
@@ -62,7 +62,7 @@ function notesOf(...stores: Partial<KnownStore>[]): RingNotes {
   };
 }
 
-/** What the worker is told: '' for its vote, or why it has none. */
+/** Returns the verdicts sent to the worker: '' if it may vote, otherwise the reason why not. */
 function answers(readAt: number): string[] {
   effects.length = 0;
   register.compare(record, readAt);
@@ -71,8 +71,8 @@ function answers(readAt: number): string[] {
   );
 }
 
-describe('a store that was opened', () => {
-  it('waits for a document that was read since: another controller may have written what it knows', () => {
+describe('a newly opened local store', () => {
+  it('is validated only after the ring is reread, as another controller may have updated it', () => {
     register.inherit(notesOf({ bootCount: 1, runId: 'run-1', position: 5 }));
     hear(reportOf(2), 100);
     expect(answers(99)).toEqual([]);
@@ -80,7 +80,7 @@ describe('a store that was opened', () => {
     expect(answers(100)).toEqual([expect.stringContaining('lacks a run')]);
   });
 
-  it('is not known by what it says itself before it was compared', () => {
+  it('does not update the recorded metadata before it is validated', () => {
     register.inherit(notesOf({}));
     hear(reportOf(2), 100);
     expect(register.notes(record).stores).toEqual(notesOf({}).stores);
@@ -90,15 +90,15 @@ describe('a store that was opened', () => {
   });
 
   it.each([
-    ['had reached', 20, ''],
-    ['had not come to', 21, 'lacks what it had written'],
-  ])('may begin its next run where the last one %s', (_what, position, doubt) => {
+    ['at the last known position (valid)', 20, ''],
+    ['below the last known position (stale)', 21, 'lacks what it had written'],
+  ])('is checked for a boot that starts %s', (_what, position, doubt) => {
     register.inherit(notesOf({ bootCount: 2, runId: 'run-2', position }));
     hear(reportOf(3), 100);
     expect(answers(100)).toEqual([doubt === '' ? '' : expect.stringContaining(doubt)]);
   });
 
-  it('is held against the newest that any document told', () => {
+  it('is validated against the latest metadata from any version of the ring', () => {
     register.inherit(notesOf({}));
     register.inherit(notesOf({ bootCount: 1, runId: 'run-1', position: 5 }, { position: 24 }));
     expect(register.notes(record).stores).toEqual(notesOf({}).stores);
@@ -106,7 +106,7 @@ describe('a store that was opened', () => {
     expect(answers(100)).toEqual([expect.stringContaining('lacks a run')]);
   });
 
-  it('has no vote if it served in a copy of the cluster, or was left over from an earlier one', () => {
+  it('may not vote if it comes from a clone or an earlier incarnation of the cluster', () => {
     register.inherit(notesOf());
     hear(reportOf(3, { home: 'elsewhere' }), 100);
     expect(answers(100)).toEqual([expect.stringContaining('copy')]);
@@ -116,7 +116,7 @@ describe('a store that was opened', () => {
   });
 });
 
-it('a store that is left after an accepted loss is believed by all, who may remember newer runs', () => {
+it('tells all workers to trust the local store that survives an accepted data loss', () => {
   const facts = hear(reportOf(3, { votes: true }), 100);
   facts.doubt = 'it is an older image';
   const scene = new Scene();
@@ -132,8 +132,8 @@ it('a store that is left after an accepted loss is believed by all, who may reme
   expect(facts.doubt).toBe('');
 });
 
-describe('what is remembered', () => {
-  it('are the newest four stores of each worker', () => {
+describe('the recorded local store metadata', () => {
+  it('keeps the latest four local stores of each worker', () => {
     const stores = ['1', '2', '3', '4', '5'].map((id) => ({ storeId: id }));
     register.inherit(notesOf({ id: 'a' }, ...stores));
     expect(register.notes(record).stores.map((store) => store.storeId)).toEqual([
@@ -145,24 +145,24 @@ describe('what is remembered', () => {
     ]);
   });
 
-  it('is written after a change, once a minute', () => {
+  it('is saved at most once a minute, and only after a change', () => {
     register.inherit(notesOf({}));
     register.saved(0);
     expect(register.isDue(60_000)).toBe(false);
     hear(reportOf(3, { votes: true, position: 30 }), 100);
     expect([59_999, 60_000].map((now) => register.isDue(now))).toEqual([false, true]);
     expect(register.notes(record).stores).toEqual(notesOf({ position: 30 }).stores);
-    // Overtaken by the one before.
+    // An older report that arrives out of order.
     hear(reportOf(3, { votes: true, position: 29 }), 101);
     expect(register.notes(record).stores).toEqual(notesOf({ position: 30 }).stores);
   });
 
-  it('is the vote that a store told of, when an earlier word of it comes late', () => {
+  it('keeps a reported vote eligibility when an older report arrives late', () => {
     hear(reportOf(3, { votes: true }), 100);
     expect(hear(reportOf(3), 101).store?.report.votes).toBe(true);
   });
 
-  it('has for good which partitions began anew, and after which epoch, whoever reads it', () => {
+  it('permanently records the partitions and epochs of accepted data loss, across controllers', () => {
     expect(register.notes(record).losses).toBeUndefined();
     const changed = (change: Partial<PartitionRecord>): RingRecord => ({
       ...record,

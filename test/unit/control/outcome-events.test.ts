@@ -17,8 +17,8 @@ function outcome(partition: number, fields: Partial<TaskOutcome>): TaskOutcome {
   };
 }
 
-describe('notes of what was settled', () => {
-  it('are one for all that came to the same end', () => {
+describe('reconfiguration outcome events', () => {
+  it('group partitions that have the same outcome', () => {
     const notes = new OutcomeEvents();
     for (const partition of [9, 3, 4, 5]) notes.add(outcome(partition, { tookMs: 100.4 + partition }));
     notes.add(outcome(8, { done: false, reason: 'no quorum', epoch: 0 }));
@@ -41,7 +41,7 @@ describe('notes of what was settled', () => {
     expect(notes.take()).toEqual([]);
   });
 
-  it('name partitions as ranges', () => {
+  it('list partitions as ranges', () => {
     expect(rangesText([])).toBe('');
     expect(rangesText([5, 1, 2, 0, 9, 8])).toBe('0-2,5,8-9');
   });

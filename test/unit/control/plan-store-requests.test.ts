@@ -1,6 +1,6 @@
 /**
- * What workers may delete for good: each order needs a quorum of the others, and files put aside may be the
- * only copy of something.
+ * Tests when the controller lets a worker delete data permanently. Each command requires a quorum of the
+ * other replicas, and quarantined files may hold the only copy of some data.
  */
 import { afterEach, describe, expect, it } from '@jest/globals';
 import { planStoreRequests } from '../../../core/control/planning/plan-store-requests.js';
@@ -23,7 +23,7 @@ function storeReport(change: Partial<WorkerReportOf<'store'>>): WorkerReportOf<'
   };
 }
 
-/** Orders for c, whose disk lacks room, with two stores beside the one in use. */
+/** Returns the planned commands when worker `c` is low on disk space and has two quarantined local stores. */
 function ordersFor(change: (scene: Scene) => void = () => undefined, report = storeReport({})) {
   const scene = new Scene(change);
   Object.assign(scene.facts('c'), { runId: 'run-c', store: { report, heardAt: 0 } });
@@ -32,12 +32,12 @@ function ordersFor(change: (scene: Scene) => void = () => undefined, report = st
 
 const deletion = { type: 'deletePutAside', storeId: 'sc', runId: 'run-c', number: 3 };
 
-describe('stores that were put aside', () => {
-  it('are deleted one at a time, the oldest first, while the others hold everything', () => {
+describe('quarantined local stores', () => {
+  it('are deleted one at a time, oldest first, while other replicas have all the data', () => {
     expect(ordersFor()).toEqual([{ worker: 'c', request: deletion }]);
   });
 
-  it('do not wait for the replicas of their own worker, which may wait for the room', () => {
+  it('are deleted before the replicas on that worker are rebuilt, which may need the space', () => {
     const orders = ordersFor((scene) => {
       scene.partition.voters[2] = { id: 'c', storeId: 'lost' };
       scene.facts('c').replicas.clear();
@@ -46,64 +46,70 @@ describe('stores that were put aside', () => {
   });
 
   it.each<[string, (scene: Scene) => void]>([
-    ['another replica is away', (scene) => scene.dead('b', 1_000)],
+    ['another replica is down', (scene) => scene.dead('b', 1_000)],
     ['another replica has a new disk', (scene) => scene.wiped('b')],
-    ['nobody serves', (scene) => Object.assign(scene.facts('a').replicas.get(0) ?? {}, { serving: false })],
     [
-      'another replica has damaged rows',
+      'no primary is serving',
+      (scene) => Object.assign(scene.facts('a').replicas.get(0) ?? {}, { serving: false }),
+    ],
+    [
+      'another replica has corrupt rows',
       (scene) => Object.assign(scene.facts('b').replicas.get(0) ?? {}, { corrupt: true }),
     ],
-    ['a loss was accepted, and they may hold what is missing', (scene) => (scene.hasLoss = true)],
-    ['nobody knows yet what another had promised', (scene) => (scene.facts('b').compared = false)],
-    ['another store cannot be believed', (scene) => (scene.facts('b').doubt = 'an older image')],
+    ['they may hold data that is missing after an accepted loss', (scene) => (scene.hasLoss = true)],
+    ['the promises of another replica are not known yet', (scene) => (scene.facts('b').compared = false)],
+    ['another local store is untrusted', (scene) => (scene.facts('b').doubt = 'an older image')],
     [
       'another replica is not synced yet',
       (scene) => Object.assign(scene.facts('b').replicas.get(0) ?? {}, { syncedEpoch: 4 }),
     ],
-  ])('stay while %s', (_why, change) => {
+  ])('are kept while %s', (_why, change) => {
     expect(ordersFor(change).filter(({ worker }) => worker === 'c')).toEqual([]);
   });
 
-  it('stay while there is room', () => {
+  it('are kept while there is enough free space', () => {
     const report = storeReport({ hasDiskPressure: false });
     expect(ordersFor(undefined, report)).toEqual([]);
     breakRule('put-aside-until-whole');
     expect(ordersFor(undefined, report)).toHaveLength(1);
   });
 
-  it('stay for good if they may hold what no other store has', () => {
+  it('are retained permanently if they may hold the only copy of some data', () => {
     const putAside = [{ number: 1, bytes: 1_000, isKept: true }, oldest];
     expect(ordersFor(undefined, storeReport({ putAside }))).toEqual([{ worker: 'c', request: deletion }]);
     expect(ordersFor(undefined, storeReport({ putAside: putAside.slice(0, 1) }))).toEqual([]);
   });
 });
 
-describe('replicas that the record leaves out', () => {
+describe('replicas that were removed from the ring', () => {
   it.each([
-    ['holds entries', { lastSeq: 1 }, 1],
-    ['was emptied, and has rows yet', { syncedEpoch: 0, lastSeq: 0, corrupt: true }, 1],
-    ['never held anything', { syncedEpoch: 0, lastSeq: 0 }, 0],
-  ])('are deleted while the others are level: one that %s', (_which, report, orders) => {
-    const leave = (scene: Scene) => {
-      scene.partition.voters[2] = { id: 'd', storeId: 'sd' };
-      Object.assign(scene.facts('c').replicas.get(0) ?? {}, report);
-    };
-    expect(ordersFor(leave, storeReport({ putAside: [] }))).toHaveLength(orders);
-    const alone = (scene: Scene) => {
-      leave(scene);
-      scene.dead('b', 1_000);
-    };
-    expect(ordersFor(alone, storeReport({ putAside: [] }))).toEqual([]);
-  });
+    ['has entries', { lastSeq: 1 }, 1],
+    ['lost its log but still has rows', { syncedEpoch: 0, lastSeq: 0, corrupt: true }, 1],
+    ['never had data', { syncedEpoch: 0, lastSeq: 0 }, 0],
+  ])(
+    'are deleted only if they have data and the voters are in sync: one that %s',
+    (_which, report, orders) => {
+      const leave = (scene: Scene) => {
+        scene.partition.voters[2] = { id: 'd', storeId: 'sd' };
+        Object.assign(scene.facts('c').replicas.get(0) ?? {}, report);
+      };
+      expect(ordersFor(leave, storeReport({ putAside: [] }))).toHaveLength(orders);
+      const alone = (scene: Scene) => {
+        leave(scene);
+        scene.dead('b', 1_000);
+      };
+      expect(ordersFor(alone, storeReport({ putAside: [] }))).toEqual([]);
+    },
+  );
 
-  it('stay until it is known whose store it is: it may be another cluster’s', () => {
+  it('are kept until their local store is validated, because it may belong to another cluster', () => {
     const leave = (scene: Scene) => (scene.partition.voters[2] = { id: 'c', storeId: 'its own' });
     expect(ordersFor(leave, storeReport({ votes: false }))).toEqual([]);
     expect(ordersFor(leave, storeReport({ votes: true, hasDiskPressure: false }))).toHaveLength(1);
   });
 });
 
-describe('a store that cannot be believed', () => {
+describe('an untrusted local store', () => {
   const report = storeReport({ votes: false, putAside: [] });
   const doubted = (scene: Scene) => (scene.facts('c').doubt = 'an older image');
   const apart = (scene: Scene) => {
@@ -111,7 +117,7 @@ describe('a store that cannot be believed', () => {
     scene.dead('b', 1_000);
   };
 
-  it('is given up only while the others hold everything', () => {
+  it('is quarantined only while other replicas have all the data', () => {
     const order = { type: 'giveUp', storeId: 'sc', runId: 'run-c', reason: 'an older image' };
     expect(ordersFor(doubted, report)).toEqual([{ worker: 'c', request: order }]);
     expect(ordersFor(apart, report)).toEqual([]);
@@ -119,7 +125,7 @@ describe('a store that cannot be believed', () => {
     expect(ordersFor(apart, report)).toHaveLength(1);
   });
 
-  it('is needed while a partition has yet to begin anew: it may hold the most', () => {
+  it('is kept while an unsafe recovery is pending, because it may have the most data', () => {
     const begins = (scene: Scene) => {
       doubted(scene);
       Object.assign(scene.partition, { epoch: 0 });

@@ -1,5 +1,5 @@
 /**
- * One partition and the workers around it, as the planners see them; a test says what is different.
+ * Fixture for planner tests: the planner input for one partition and its workers, which each test modifies.
  */
 import type { FailoverMemory } from '../../../core/control/planning/plan-failover.js';
 import type { PlanView } from '../../../core/control/planning/plan-view.js';
@@ -12,7 +12,10 @@ import type { PartitionRecord, RingRecord } from '../../../core/ring/ring-record
 const now = 1_000_000;
 const epoch = 5;
 
-/** One partition of a, b, c with primary a, all level; d has room. `change` makes it another story. */
+/**
+ * One partition with in-sync voters `a` (the primary), `b` and `c`, and a spare worker `d`. The `change`
+ * callback modifies this initial state.
+ */
 export class Scene {
   readonly workers = new WorkerDirectory();
   readonly partition: PartitionRecord = {
@@ -135,6 +138,7 @@ function confirmedStore({ storeId, bootCount, runId }: WorkerFacts): WorkerFacts
   return { report: { type: 'store', storeId, bootCount, runId, ...state, putAside: [] }, heardAt: now };
 }
 
+/** Builds the report of an in-sync replica: the primary if `serving` is true, otherwise a follower. */
 export function report(serving: boolean): ReplicaReport {
   const followers = ['b', 'c'].map((id) => ({ id, storeId: `s${id}`, caughtUp: true, lag: 0 }));
   return {

@@ -1,6 +1,4 @@
-/**
- * The planners as tables: what follows from one view of the cluster.
- */
+/** Table-driven tests of the failover, replacement and handover planners. */
 import { describe, expect, it } from '@jest/globals';
 import { planFailovers } from '../../../core/control/planning/plan-failover.js';
 import { planHandovers } from '../../../core/control/planning/plan-rebalance.js';
@@ -9,12 +7,12 @@ import { defaultLimits } from '../../../core/limits.js';
 import { report, Scene } from './planner-scene.js';
 
 const failovers: [string, (scene: Scene) => void, string][] = [
-  ['nothing while all is well', () => undefined, ''],
-  ['a lost primary', (s) => s.dead('a', 0), 'its primary a is lost'],
-  ['a restarted primary', (s) => (s.facts('a').bootCount = 2), 'its primary a restarted'],
-  ['a wiped primary', (s) => s.wiped('a'), 'its primary a has another store'],
+  ['is not planned in a healthy cluster', () => undefined, ''],
+  ['is planned for a dead primary', (s) => s.dead('a', 0), 'its primary a is lost'],
+  ['is planned for a restarted primary', (s) => (s.facts('a').bootCount = 2), 'its primary a restarted'],
+  ['is planned for a primary with a new disk', (s) => s.wiped('a'), 'its primary a has another store'],
   [
-    'an unfinished attempt of one’s own',
+    'is planned for a pending reconfiguration of this controller',
     (s) => {
       s.partition.attempt = 7;
       s.ownAttempt = 7;
@@ -23,31 +21,39 @@ const failovers: [string, (scene: Scene) => void, string][] = [
     'an attempt',
   ],
   [
-    'not yet: another’s attempt',
+    'is not planned for a recent reconfiguration of another controller',
     (s) => {
       s.partition.attempt = 7;
       s.lasts = 0;
     },
     '',
   ],
-  ['another’s attempt that is old', (s) => (s.partition.attempt = 7), 'an attempt was left unfinished'],
   [
-    'a promise above the record',
+    'is planned for an abandoned reconfiguration of another controller',
+    (s) => (s.partition.attempt = 7),
+    'an attempt was left unfinished',
+  ],
+  [
+    'is planned for a promise above the epoch in the ring',
     (s) => s.facts('b').replicas.set(0, { ...report(false), promisedEpoch: 8 }),
     'an attempt was left unfinished',
   ],
-  ['a primary cut off', (s) => s.cut('a', 'b', 'c'), 'its primary a does not reach the others'],
   [
-    'not a primary cut off for a moment',
+    'is planned for a partitioned primary',
+    (s) => s.cut('a', 'b', 'c'),
+    'its primary a does not reach the others',
+  ],
+  [
+    'is not planned for a briefly partitioned primary',
     (s) => {
       s.cut('a', 'b', 'c');
       s.lasts = 0;
     },
     '',
   ],
-  ['not a primary cut off from one', (s) => s.cut('a', 'b'), ''],
+  ['is not planned for a primary that still reaches one follower', (s) => s.cut('a', 'b'), ''],
   [
-    'not if the others do not reach one another',
+    'is not planned if the followers cannot reach each other',
     (s) => {
       s.cut('a', 'b', 'c');
       s.cut('b', 'c');
@@ -55,12 +61,12 @@ const failovers: [string, (scene: Scene) => void, string][] = [
     '',
   ],
   [
-    'a primary that does not serve',
+    'is planned for a primary that is not serving',
     (s) => s.facts('a').replicas.set(0, report(false)),
     'its primary a does not serve',
   ],
   [
-    'not one that has not got the ring yet',
+    'is not planned for a primary that has not received the ring yet',
     (s) => {
       s.facts('a').replicas.set(0, report(false));
       s.publishedVersion = 3;
@@ -68,14 +74,14 @@ const failovers: [string, (scene: Scene) => void, string][] = [
     '',
   ],
   [
-    'none without a quorum',
+    'is not planned without a quorum',
     (s) => {
       s.dead('a', 0);
       s.dead('b', 0);
     },
     '',
   ],
-  ['none where another voter is lost alone', (s) => s.dead('b', 0), ''],
+  ['is not planned when only a follower is dead', (s) => s.dead('b', 0), ''],
 ];
 
 describe('failover', () => {
@@ -86,7 +92,7 @@ describe('failover', () => {
     if (reason !== '') expect(orders[0]?.reason).toContain(reason);
   });
 
-  it('reports what has no quorum', () => {
+  it('reports partitions without quorum', () => {
     const scene = new Scene((s) => {
       s.dead('a', 0);
       s.wiped('c');
@@ -94,13 +100,13 @@ describe('failover', () => {
     expect([...planFailovers(scene.view(), scene.memory()).withoutQuorum.keys()]).toEqual([0]);
   });
 
-  it('leaves a primary out that is cut off', () => {
+  it('excludes a partitioned primary from leader selection', () => {
     const scene = new Scene((s) => s.cut('a', 'b', 'c'));
     const [order] = planFailovers(scene.view(), scene.memory()).tasks;
     expect([...(order?.leftOut ?? [])]).toEqual(['a']);
   });
 
-  it('prefers the restarted primary itself, and never one whose disk is full', () => {
+  it('prefers a restarted primary as the new leader, and avoids a worker with a full disk', () => {
     const restarted = new Scene((s) => (s.facts('a').bootCount = 2));
     expect(planFailovers(restarted.view(), restarted.memory()).tasks[0]?.preferred[0]).toBe('a');
     const full = new Scene((s) => {
@@ -112,24 +118,24 @@ describe('failover', () => {
 });
 
 const replacements: [string, (scene: Scene) => void, string][] = [
-  ['nothing while all is well', () => undefined, ''],
-  ['nothing for a voter that is away for a moment', (s) => s.dead('c', 10_000), ''],
+  ['plans nothing in a healthy cluster', () => undefined, ''],
+  ['plans nothing for a voter that is briefly down', (s) => s.dead('c', 10_000), ''],
   [
-    'another worker for one that stays away',
+    'adds a learner on another worker for a voter that stays down',
     (s) => {
       s.dead('c', 60_000);
       s.desired = { voters: ['a', 'b', 'd'], primary: 'a' };
     },
     'add d/sd',
   ],
-  ['the worker itself, at once, if it lost its store', (s) => s.wiped('c'), 'add c/new-c'],
+  ['immediately adds a learner on a worker that lost its local store', (s) => s.wiped('c'), 'add c/new-c'],
   [
-    'who is wished in place of who is not',
+    'adds a learner on a worker in the desired placement',
     (s) => (s.desired = { voters: ['a', 'b', 'd'], primary: 'a' }),
     'add d/sd',
   ],
   [
-    'not for balance while another controller is at work',
+    'does not rebalance while another controller is active',
     (s) => {
       s.desired = { voters: ['a', 'b', 'd'], primary: 'a' };
       s.unsettled = true;
@@ -137,7 +143,7 @@ const replacements: [string, (scene: Scene) => void, string][] = [
     '',
   ],
   [
-    'not for balance while a voter is away',
+    'does not rebalance while a voter is down',
     (s) => {
       s.dead('b', 1_000);
       s.desired = { voters: ['a', 'b', 'd'], primary: 'a' };
@@ -145,7 +151,7 @@ const replacements: [string, (scene: Scene) => void, string][] = [
     '',
   ],
   [
-    'nobody whose disk is full',
+    'adds no learner on a worker with a full disk',
     (s) => {
       s.desired = { voters: ['a', 'b', 'd'], primary: 'a' };
       s.facts('d').diskFull = true;
@@ -153,7 +159,7 @@ const replacements: [string, (scene: Scene) => void, string][] = [
     '',
   ],
   [
-    'not before a learner is level',
+    'does not promote a learner that is not in sync',
     (s) => {
       s.wiped('c');
       s.learner('c', 'new-c', false);
@@ -161,7 +167,7 @@ const replacements: [string, (scene: Scene) => void, string][] = [
     '',
   ],
   [
-    'the vote for a learner that is level',
+    'promotes a learner that is in sync',
     (s) => {
       s.wiped('c');
       s.learner('c', 'new-c', true);
@@ -169,7 +175,7 @@ const replacements: [string, (scene: Scene) => void, string][] = [
     'replace c/sc c/new-c',
   ],
   [
-    'the vote of the one that is not wished',
+    'replaces the voter that is not in the desired placement',
     (s) => {
       s.desired = { voters: ['a', 'b', 'd'], primary: 'a' };
       s.learner('d', 'sd', true);
@@ -177,7 +183,7 @@ const replacements: [string, (scene: Scene) => void, string][] = [
     'replace c/sc d/sd',
   ],
   [
-    'no vote, which would go unheld, before other voters were heard of at all',
+    'does not promote a learner before the other voters have sent a heartbeat',
     (s) => {
       s.desired = { voters: ['a', 'b', 'd'], primary: 'a' };
       s.learner('d', 'sd', true);
@@ -185,10 +191,10 @@ const replacements: [string, (scene: Scene) => void, string][] = [
     },
     '',
   ],
-  ['a learner that nobody needs is dropped', (s) => s.learner('d', 'sd', true), 'drop d/sd'],
-  ['a learner with another store is dropped', (s) => s.learner('d', 'older', true), 'drop d/older'],
+  ['drops a learner that is not needed', (s) => s.learner('d', 'sd', true), 'drop d/sd'],
+  ['drops a learner whose local store has changed', (s) => s.learner('d', 'older', true), 'drop d/older'],
   [
-    'a learner that is away is dropped',
+    'drops a learner that is down',
     (s) => {
       s.desired = { voters: ['a', 'b', 'd'], primary: 'a' };
       s.learner('d', 'sd', false);
@@ -197,7 +203,7 @@ const replacements: [string, (scene: Scene) => void, string][] = [
     'drop d/sd',
   ],
   [
-    'a lost voter goes without another where there are more than wished',
+    'removes a lost voter without replacement if there are surplus voters',
     (s) => {
       s.partition.voters.push({ id: 'd', storeId: 'sd' });
       s.wiped('c');
@@ -205,7 +211,7 @@ const replacements: [string, (scene: Scene) => void, string][] = [
     'replace c/sc -',
   ],
   [
-    'nothing while the primary does not serve',
+    'plans nothing while the primary is not serving',
     (s) => {
       s.wiped('c');
       s.facts('a').replicas.set(0, report(false));
@@ -228,25 +234,25 @@ describe('replacement', () => {
     expect(text.join('; ')).toBe(expected);
   });
 
-  it('adds no more learners than may be copied at once', () => {
+  it('adds no learner beyond the concurrent transfer limit', () => {
     const scene = new Scene((s) => s.wiped('c'));
     expect(planReplacements(scene.view(), () => false, defaultLimits.copiesMax).changes).toEqual([]);
   });
 });
 
 const handovers: [string, (scene: Scene) => void, string][] = [
-  ['nothing while all is well', () => undefined, ''],
-  ['a worker that stops', (s) => (s.facts('a').leaving = true), 'b'],
-  ['a full disk', (s) => (s.facts('a').diskFull = true), 'b'],
+  ['plans nothing in a healthy cluster', () => undefined, ''],
+  ['moves the primary off a worker that is shutting down', (s) => (s.facts('a').leaving = true), 'b'],
+  ['moves the primary off a full disk', (s) => (s.facts('a').diskFull = true), 'b'],
   [
-    'not a disk that is full since just now: others may be about to say so',
+    'waits when a disk has just filled up, because others may follow',
     (s) => {
       Object.assign(s.facts('a'), { diskFull: true, diskFullSince: s.view().now - 500 });
     },
     '',
   ],
   [
-    'not a disk that is full while too few of the others have room: nobody could write there either',
+    'keeps the primary on a full disk if too few other voters have free space',
     (s) => {
       s.facts('a').diskFull = true;
       s.facts('c').diskFull = true;
@@ -254,7 +260,7 @@ const handovers: [string, (scene: Scene) => void, string][] = [
     '',
   ],
   [
-    'not a full disk while one of the others is away',
+    'keeps the primary on a full disk while another voter is down',
     (s) => {
       s.facts('a').diskFull = true;
       s.dead('c', 0);
@@ -262,7 +268,7 @@ const handovers: [string, (scene: Scene) => void, string][] = [
     '',
   ],
   [
-    'no even spread right after a disk has become full',
+    'does not rebalance right after a disk has filled up',
     (s) => {
       s.desired = { voters: ['a', 'b', 'c'], primary: 'c' };
       Object.assign(s.facts('b'), { diskFull: true, diskFullSince: s.view().now - 10_000 });
@@ -270,7 +276,7 @@ const handovers: [string, (scene: Scene) => void, string][] = [
     '',
   ],
   [
-    'an even spread beside a disk that has been full for long',
+    'rebalances when a disk has been full for a long time',
     (s) => {
       s.desired = { voters: ['a', 'b', 'c'], primary: 'c' };
       s.facts('b').diskFull = true;
@@ -278,7 +284,7 @@ const handovers: [string, (scene: Scene) => void, string][] = [
     'c',
   ],
   [
-    'no even spread while two disks are full',
+    'does not rebalance while two disks are full',
     (s) => {
       s.desired = { voters: ['a', 'b', 'c'], primary: 'c' };
       s.facts('a').diskFull = true;
@@ -286,10 +292,10 @@ const handovers: [string, (scene: Scene) => void, string][] = [
     },
     '',
   ],
-  ['a worker that nobody wants', (s) => (s.facts('a').expected = null), 'b'],
-  ['an even spread', (s) => (s.desired = { voters: ['a', 'b', 'c'], primary: 'c' }), 'c'],
+  ['moves the primary off a worker that is no longer expected', (s) => (s.facts('a').expected = null), 'b'],
+  ['rebalances primaries', (s) => (s.desired = { voters: ['a', 'b', 'c'], primary: 'c' }), 'c'],
   [
-    'no even spread while another controller is at work',
+    'does not rebalance primaries while another controller is active',
     (s) => {
       s.desired = { voters: ['a', 'b', 'c'], primary: 'c' };
       s.unsettled = true;
@@ -297,7 +303,7 @@ const handovers: [string, (scene: Scene) => void, string][] = [
     '',
   ],
   [
-    'no even spread while a voter is away',
+    'does not rebalance primaries while a voter is down',
     (s) => {
       s.desired = { voters: ['a', 'b', 'c'], primary: 'c' };
       s.dead('b', 0);
@@ -305,7 +311,7 @@ const handovers: [string, (scene: Scene) => void, string][] = [
     '',
   ],
   [
-    'not to one that stops too',
+    'skips a target that is also shutting down',
     (s) => {
       s.facts('a').leaving = true;
       s.facts('b').leaving = true;
@@ -313,7 +319,7 @@ const handovers: [string, (scene: Scene) => void, string][] = [
     'c',
   ],
   [
-    'not to one that is not level',
+    'skips a target that is not in sync',
     (s) => {
       s.facts('a').leaving = true;
       const followers = report(true).followers.map((follower) => ({
@@ -325,17 +331,17 @@ const handovers: [string, (scene: Scene) => void, string][] = [
     'c',
   ],
   [
-    'a primary with a damaged table',
+    'moves the primary off a corrupt replica',
     (s) => s.facts('a').replicas.set(0, { ...report(true), corrupt: true }),
     'b',
   ],
   [
-    'a primary that is to give the partition up, when it is the last to',
+    'moves the primary when it is the last voter to be replaced',
     (s) => (s.desired = { voters: ['b', 'c', 'd'], primary: 'b' }),
     'b',
   ],
   [
-    'not before another that is to give it up has done so',
+    'keeps the primary until the other departing voters are replaced',
     (s) => (s.desired = { voters: ['c', 'd', 'e'], primary: 'd' }),
     '',
   ],

@@ -1,4 +1,6 @@
-/** "May this worker be restarted now?", as the state of one partition of a, b and c decides it. */
+/**
+ * Tests whether a worker is reported as safe to restart, based on one partition with voters `a`, `b` and `c`.
+ */
 import { describe, expect, it } from '@jest/globals';
 import { restartSafety } from '../../../core/control/status/restart-safety.js';
 import type { RestartSafety } from '../../../core/control/status/restart-safety.js';
@@ -25,8 +27,8 @@ const lagging = (...ids: string[]) => {
 const idsOf = (found: readonly RestartSafety[], isMeant: (worker: RestartSafety) => boolean) =>
   found.filter(isMeant).map(({ id }) => id);
 
-describe('a worker may be restarted', () => {
-  it('where all is well', () => {
+describe('restart safety', () => {
+  it('allows any worker to restart in a healthy cluster', () => {
     const found = safetyOf();
     expect(found.map(({ safe, withoutQuorum, reason }) => [safe, withoutQuorum, reason])).toEqual(
       found.map(() => [true, 0, '']),
@@ -34,10 +36,10 @@ describe('a worker may be restarted', () => {
     expect(restartText(found)).toBe('Any one worker can be restarted now.');
   });
 
-  it('at any time if it serves nobody, and then no other one', () => {
+  it('allows only the dead worker to restart while one is dead', () => {
     const found = safetyOf((scene) => scene.dead('c', 1_000));
     expect(idsOf(found, ({ safe }) => safe)).toEqual(['c']);
-    // Of a, b and c two are needed; d has nothing of it.
+    // The quorum needs two of `a`, `b` and `c`. Worker `d` has no replica.
     expect(idsOf(found, ({ withoutQuorum }) => withoutQuorum === 1)).toEqual(['a', 'b']);
     expect(restartText(found)).toBe(
       'a, b and d should not be restarted now: ' +
@@ -45,7 +47,7 @@ describe('a worker may be restarted', () => {
     );
   });
 
-  it('only once copies that lag have caught up, though every worker is there', () => {
+  it('allows no restart while a replica lags, even if all workers are up', () => {
     const found = safetyOf(lagging('c'));
     expect(idsOf(found, ({ safe }) => safe)).toEqual([]);
     expect(idsOf(found, ({ withoutQuorum }) => withoutQuorum === 1)).toEqual(['a', 'b']);
@@ -53,7 +55,7 @@ describe('a worker may be restarted', () => {
     expect(restartText(found)).toMatch(/^No worker should be restarted now: /);
   });
 
-  it('never without a cost where there are two copies', () => {
+  it('never allows a restart with a replication factor of two', () => {
     const cluster = settledCluster({ workers: 2, replicationFactor: 2 });
     const view = cluster.controllers.get('c1')?.controllerView();
     if (view === undefined) throw new Error('no controller');
@@ -66,7 +68,7 @@ describe('a worker may be restarted', () => {
   });
 });
 
-it('what is said to be safe costs no partition its quorum', () => {
+it('keeps every quorum when a worker that is reported as safe is restarted', () => {
   const cluster = settledCluster({ workers: 4 });
   const controller = cluster.controllers.get('c1');
   if (controller === undefined) throw new Error('no controller');

@@ -27,8 +27,8 @@ function settlement(done: boolean): TaskOutcome {
   };
 }
 
-describe('patience', () => {
-  it('is doubled for an attempt that was found unfinished, until it is finished', () => {
+describe('the reconfiguration timeout', () => {
+  it('doubles for an inherited pending reconfiguration and for each failure, until it succeeds', () => {
     const memory = memoryAfter(5, 7);
     expect(memory.timeoutFactor(0)).toBe(2);
     memory.taskEnded(settlement(false), 0);
@@ -37,7 +37,7 @@ describe('patience', () => {
     expect(memory.timeoutFactor(0)).toBe(1);
   });
 
-  it('is the usual one for what was whole when this controller began', () => {
+  it('is the default if no reconfiguration was pending when the controller started', () => {
     const memory = memoryAfter(5, 5);
     expect(memory.timeoutFactor(0)).toBe(1);
     memory.inherit(new Scene((scene) => (scene.partition.attempt = 7)).view().record);

@@ -1,4 +1,4 @@
-/** Who is said to be back: one that was away, not one that is new. */
+/** Checks that the `worker back` event is emitted for a recovered worker, but not for a new one. */
 import { describe, expect, it } from '@jest/globals';
 import { settledCluster } from './expectations.js';
 import type { FakeCluster } from './fake-cluster.js';
@@ -9,8 +9,8 @@ function saidToBeBack(cluster: FakeCluster): unknown[] {
   return cluster.notes.filter(({ message }) => message === 'worker back').map(({ fields }) => fields.worker);
 }
 
-describe('a worker that is heard of', () => {
-  it('for the first time is new, however late it comes', () => {
+describe('a worker that connects', () => {
+  it('for the first time is not reported as recovered, however late it is', () => {
     const cluster = settledCluster();
     const late = cluster.addWorker('w9');
     late.alive = false;
@@ -26,9 +26,9 @@ describe('a worker that is heard of', () => {
   });
 
   it.each([
-    ['again', awayMs],
-    ['after its replicas have gone to others', 60_000],
-  ])('%s is back', (_when, ms) => {
+    ['after a short outage', awayMs],
+    ['after its replicas were moved', 60_000],
+  ])('%s is reported as recovered', (_when, ms) => {
     const cluster = settledCluster();
     cluster.worker('w1').kill();
     cluster.run(ms);
@@ -37,7 +37,7 @@ describe('a worker that is heard of', () => {
     expect(saidToBeBack(cluster)).toEqual(['w1']);
   });
 
-  it('is back also to a controller that began while it was away', () => {
+  it('is reported as recovered by a controller that started while it was down', () => {
     const cluster = settledCluster();
     cluster.worker('w1').kill();
     cluster.stopController();

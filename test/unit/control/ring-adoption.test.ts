@@ -1,5 +1,6 @@
 /**
- * Which ring may take the place of a document that is gone, and whose answers that takes.
+ * Tests ring recovery from workers: which ring replaces a lost persisted ring, and which workers must
+ * respond.
  */
 import { describe, expect, it } from '@jest/globals';
 import { planAdoption } from '../../../core/control/ring/ring-adoption.js';
@@ -10,7 +11,8 @@ const epoch = 7;
 const workers = ['a', 'b', 'c', 'd'];
 
 /**
- * Of two partitions the first is held by a, b, c and the second by b, c, d; stores are named after workers.
+ * Builds a ring with two partitions, on `a`, `b`, `c` and on `b`, `c`, `d`. Store IDs are `prefix` followed
+ * by the worker ID.
  */
 function ring(
   change: Partial<RingRecord> = {},
@@ -60,17 +62,17 @@ function plan(holders: RingHolder[], change: Partial<AdoptionFacts> = {}) {
 
 const fresh = { storeId: 'new', ring: null, home: '' };
 
-describe('a ring that workers hold', () => {
-  it('is adopted without the one that is away, or that has a new disk', () => {
+describe('ring recovery', () => {
+  it('proceeds when one worker is down or has a new disk', () => {
     expect(plan(['b', 'c', 'd'].map((id) => holder(id)))).toEqual({ version: 20, missing: [] });
     expect(plan([holder('a', fresh), ...['b', 'c', 'd'].map((id) => holder(id))]).missing).toEqual([]);
   });
 
-  it('waits while half of the workers are away', () => {
+  it('waits while half of the workers are down', () => {
     expect(plan([holder('b'), holder('c')]).missing).toEqual(['a', 'd']);
   });
 
-  it('waits while a majority may have gone on, with somebody who is away', () => {
+  it('waits while a newer configuration may exist that includes a worker that is down', () => {
     const cut = { promised: epoch + 1 };
     const holders = ['b', 'c', 'd'].map((id) => holder(id, { ...cut, synced: epoch + 1 }));
     expect(plan(holders).missing).toEqual(['a']);
@@ -78,7 +80,7 @@ describe('a ring that workers hold', () => {
     expect(plan([...holders, holder('a')]).missing).toEqual([]);
   });
 
-  it('is adopted after a failover that was cut short, if nobody can have joined', () => {
+  it('proceeds after an interrupted failover if no new voter can have joined', () => {
     const cut = { promised: epoch + 1 };
     const three = ring({ partitions: ring().partitions.slice(0, 1) });
     const holders = [holder('b', { ...cut, ring: three }), holder('c', { ...cut, ring: three })];
@@ -90,7 +92,7 @@ describe('a ring that workers hold', () => {
     expect(plan([...holders, joined], { expected: [...expected, 'd'] }).missing).toEqual(['a']);
   });
 
-  it('is adopted without one of two voters, unless somebody is synced in a later configuration', () => {
+  it('proceeds without one of two voters, unless a replica is synced in a later epoch', () => {
     const partitions = [
       ['a', 'b'],
       ['c', 'd'],
@@ -110,7 +112,7 @@ describe('a ring that workers hold', () => {
     expect(plan([gone, ...['b', 'c', 'd'].map((id) => holder(id, single))]).missing).toEqual(['a']);
   });
 
-  it('is not taken for the newest on the word of a store that may be an older image', () => {
+  it('does not rely on a local store that may be stale to identify the latest ring', () => {
     const newer = ring({}, 's', [epoch, epoch + 2]);
     const cut = { ring: newer, promised: epoch + 1 };
     const holders = [holder('b', cut), holder('c', cut)];
@@ -118,7 +120,7 @@ describe('a ring that workers hold', () => {
     expect(plan([...holders, holder('d', { ring: newer, isDoubted: true })]).missing).toEqual(['a']);
   });
 
-  it('has the newest configuration of each partition that anybody knows', () => {
+  it('takes the latest known configuration of each partition', () => {
     const older = ring({ version: 19 }, 's', [epoch - 1, 6]);
     const found = planAdoption({
       holders: [holder('a'), holder('b', { ring: older }), holder('c'), holder('d')],
@@ -131,7 +133,7 @@ describe('a ring that workers hold', () => {
   });
 });
 
-describe('a volume that was left over from an earlier cluster', () => {
+describe('a volume left over from an earlier cluster', () => {
   const partitions = ring().partitions.map((record) => ({
     ...record,
     voters: [{ id: 'a', storeId: 'olda' }],
@@ -139,28 +141,28 @@ describe('a volume that was left over from an earlier cluster', () => {
   const single = ring({ version: 99, replicationFactor: 1, partitions });
   const leftOver = holder('a', { storeId: 'olda', ring: single });
 
-  it('is not listened to, whatever version it holds', () => {
+  it('is ignored, regardless of its ring version', () => {
     expect(plan([leftOver, ...['b', 'c', 'd'].map((id) => holder(id))])).toEqual({
       version: 20,
       missing: [],
     });
   });
 
-  it('decides nothing while the others have not answered', () => {
+  it('does not trigger recovery before the other workers respond', () => {
     expect(plan([leftOver]).missing).toEqual(['b', 'c', 'd']);
     expect(plan([leftOver, holder('b', fresh)]).missing).toEqual(['c', 'd']);
   });
 });
 
-describe('stores from another home', () => {
+describe('local stores with another deployment ID', () => {
   const there = { home: 'there' };
 
-  it('are not listened to beside one of this home', () => {
+  it('are ignored if any local store has this deployment ID', () => {
     const copies = ['a', 'b', 'c'].map((id) => holder(id, there));
     expect(plan([...copies, holder('d')]).missing).toEqual(['a', 'b', 'c']);
   });
 
-  it('are a cluster that was moved, once everybody has answered', () => {
+  it('are treated as a migrated cluster once all workers have responded', () => {
     const moved = ['a', 'b', 'c'].map((id) => holder(id, there));
     expect(plan(moved).missing).toEqual(['d']);
     const { missing, homes } = planAdoption({

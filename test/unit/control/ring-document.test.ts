@@ -1,4 +1,4 @@
-/** When a controller may act on the ring document that it has read. */
+/** Tests when a controller trusts the persisted ring that it has loaded. */
 import { expect, it } from '@jest/globals';
 import { RingDocument } from '../../../core/control/ring/ring-document.js';
 import { defaultLimits } from '../../../core/limits.js';
@@ -33,9 +33,9 @@ function setUp() {
   return { document, record, worker, workers, read, stored: () => stored, token: () => token };
 }
 
-it('an older copy stays one, however often it is read', () => {
+it('keeps distrusting an outdated ring, however often it is reloaded', () => {
   const { document, record, worker, read, stored, token } = setUp();
-  // Counting goes on at the clock's value, and passes over an epoch that somebody has promised.
+  // The counter jumps to the clock value, skipping over an epoch that a worker has promised.
   document.epochs.tell(1, Date.UTC(2027, 0));
   const allocated = document.epochs.next(record.epochCounter);
   document.queue({
@@ -53,7 +53,7 @@ it('an older copy stays one, however often it is read', () => {
   expect(document.outdated).toEqual(stored());
 });
 
-it('one worker that tells of an epoch that there cannot be does not make it an older copy', () => {
+it('does not consider the ring outdated when only one worker reports an out-of-range epoch', () => {
   const { document, record, worker, workers, read } = setUp();
   document.epochs.tell(1, Date.UTC(2026, 1));
   const tell = (id: string, promisedEpoch: number) => {
@@ -66,13 +66,13 @@ it('one worker that tells of an epoch that there cannot be does not make it an o
   expect(tell(worker.id, later)).toBe(true);
   read(1_000);
   expect([document.trusted, document.seen.epoch < later]).toEqual([true, true]);
-  // The own clock may be the one that is wrong.
+  // Two workers are trusted, because the controller's own clock may be the wrong one.
   const [, other] = workers.all();
   expect(tell(other?.id ?? '', Number.MAX_SAFE_INTEGER)).toBe(true);
   expect(tell(other?.id ?? '', later)).toBe(false);
 });
 
-it('nor does one that has not said where its store comes from', () => {
+it('does not consider the ring outdated on the report of a worker whose run ID is unknown', () => {
   const { document, record, worker } = setUp();
   const runId = worker.runId;
   worker.runId = '';

@@ -1,10 +1,10 @@
-/** What workers have promised counts as they told it after they were asked for their ring. */
+/** Ring recovery may rely only on promises that workers reported after their ring was requested. */
 import { expect, it } from '@jest/globals';
 import { RingRecovery } from '../../../core/control/ring/ring-recovery.js';
 import { encodeRing } from '../../../core/protocol/ring-payload.js';
 import { Scene } from './planner-scene.js';
 
-it('a ring is adopted only after everything was told anew', () => {
+it('recovers a ring only after every worker has sent a new full report', () => {
   const scene = new Scene();
   const { record } = scene.view();
   const shape = { clusterId: record.clusterId, partitionCount: 1, replicationFactor: 3 };

@@ -3,7 +3,7 @@ import { SettlingPartitions } from '../../../core/control/status/settling-partit
 import { defaultLimits } from '../../../core/limits.js';
 import { report, Scene } from './planner-scene.js';
 
-it('a primary is given a few heartbeats after each change to tell that it serves', () => {
+it('gives a primary a few heartbeats after each change to report that it is serving', () => {
   const settling = new SettlingPartitions();
   const scene = new Scene((begun) => begun.facts('a').replicas.set(0, report(false)));
   const view = scene.view();

@@ -1,6 +1,6 @@
 /**
- * What a controller says of a store that nobody knows: a new one votes, one that has served elsewhere does
- * not.
+ * Tests how a controller classifies an unknown local store: a new one may vote, but one that has served in
+ * another cluster may not.
  */
 import { expect, it } from '@jest/globals';
 import type { ControlEffect } from '../../../core/control/control-event.js';
@@ -9,8 +9,8 @@ import type { WorkerReportOf } from '../../../core/protocol/control-message.js';
 import { report, Scene } from './planner-scene.js';
 
 /**
- * What worker c is told, whose volume is another one than the ring names, in a cluster that began after
- * `epochsAbove`.
+ * Returns the verdict sent to worker `c`, whose local store is not the one in the ring, or null if none is
+ * sent. The cluster's epochs are all above `epochsAbove`.
  */
 function answerTo(
   change: (scene: Scene) => void,
@@ -42,26 +42,26 @@ function answerTo(
 
 const served = (scene: Scene) => scene.facts('c').replicas.set(0, report(false));
 
-it('a new store votes', () => {
+it('allows a new local store to vote', () => {
   expect(answerTo(() => undefined)).toEqual({ doubt: '', isOfAnotherCluster: false });
 });
 
-it('a store that served before this cluster began, and that nobody knows, is from an earlier one', () => {
+it('attributes an unknown local store with epochs from before bootstrap to an earlier cluster', () => {
   expect(answerTo(served)).toEqual({
     doubt: 'it was left over from an earlier cluster',
     isOfAnotherCluster: true,
   });
 });
 
-it('a store that was filled by an attempt that came to nothing is one of this cluster', () => {
+it('accepts a local store that was populated by an abandoned reconfiguration of this cluster', () => {
   expect(answerTo(served, 4)).toEqual({ doubt: '', isOfAnotherCluster: false });
 });
 
-it('nothing is said before all its replicas are known', () => {
+it('sends no verdict until all replicas of the local store are reported', () => {
   expect(answerTo((scene) => (scene.facts('c').complete = false))).toBeNull();
 });
 
-it('nothing is said while the document may be an older copy, which leaves out who was added since', () => {
+it('sends no verdict while the ring may be outdated and lack recently added voters', () => {
   const alone = (scene: Scene) => {
     served(scene);
     scene.dead('b', 1_000);

@@ -1,6 +1,6 @@
 /**
- * What the coordinator does with each answer, each broken stream and each new ring, and what it may claim at
- * the end.
+ * Tests how the coordinator handles responses, closed connections and ring changes, and which outcome it
+ * reports to the client.
  */
 import { beforeEach, describe, expect, it } from '@jest/globals';
 import type { NotAppliedReason, ReadOutcome, WriteOutcome } from '../../../core/protocol/operation.js';
@@ -27,8 +27,8 @@ beforeEach(() => {
   readBack = [];
 });
 
-describe('a request on the worker that can answer it', () => {
-  it('goes to the replica of this worker with the epoch of the ring', () => {
+describe('a request for a local primary', () => {
+  it('is passed to the local replica with the epoch from the ring', () => {
     workers.publish(ringOf(1, 4, 'a'));
     write();
     const asked = workers.a.replicas.takeWrite();
@@ -40,7 +40,7 @@ describe('a request on the worker that can answer it', () => {
   });
 
   it.each<NotAppliedReason>(['full', 'overloaded', 'idempotencyConflict'])(
-    'hands a refusal on at once that patience does not cure: %s',
+    'fails immediately on a non-retryable rejection: %s',
     (reason) => {
       workers.publish(ringOf(1, 4, 'a'));
       write();
@@ -50,7 +50,7 @@ describe('a request on the worker that can answer it', () => {
   );
 
   it.each<NotAppliedReason>(['moved', 'moving', 'noQuorum', 'unavailable'])(
-    'tries again after a pause what may pass: %s',
+    'is retried after a delay on a transient rejection: %s',
     (reason) => {
       workers.publish(ringOf(1, 4, 'a'));
       write();
@@ -66,7 +66,7 @@ describe('a request on the worker that can answer it', () => {
     },
   );
 
-  it('says not applied, with the last reason, when the time is up', () => {
+  it('fails as not applied, with the last reason, at the deadline', () => {
     workers.publish(ringOf(1, 4, 'a'));
     write();
     for (let passed = 0; passed < workers.limits.requestDeadlineMs; passed += 50) {
@@ -78,7 +78,7 @@ describe('a request on the worker that can answer it', () => {
     expect(workers.a.coordinator.counts).toMatchObject({ inFlight: 0, expired: 1 });
   });
 
-  it('says unknown of a write that the replica never answered, and does not listen afterwards', () => {
+  it('has an unknown outcome if it is a write that times out, and late responses are ignored', () => {
     workers.publish(ringOf(1, 4, 'a'));
     write();
     read();
@@ -91,8 +91,8 @@ describe('a request on the worker that can answer it', () => {
   });
 });
 
-describe('a request on another worker', () => {
-  it('is forwarded once with everything it says, and its answer comes back whole', () => {
+describe('a request for a remote primary', () => {
+  it('is forwarded once with all fields, and the full response is returned', () => {
     workers.publish(ringOf(1, 4, 'b'));
     const operation = put({
       precondition: { type: 'ifMatch', versions: [{ epoch: 3, seq: 9 }] },
@@ -114,7 +114,7 @@ describe('a request on another worker', () => {
     { type: 'unknown', reason: 'lost its place' },
     { type: 'notApplied', reason: 'full', detail: 'the disk is full' },
     { ...applied, created: false, replayed: true, acks: 3 },
-  ])('carries every write outcome: %j', (outcome) => {
+  ])('returns every kind of write outcome: %j', (outcome) => {
     workers.publish(ringOf(1, 4, 'b'));
     write();
     workers.deliver();
@@ -127,7 +127,7 @@ describe('a request on another worker', () => {
     found,
     { type: 'missing', partition: 0, staleMs: 12.5 },
     { type: 'notApplied', reason: 'overloaded', detail: 'too much' },
-  ])('carries every read outcome: %j', (outcome) => {
+  ])('returns every kind of read outcome: %j', (outcome) => {
     workers.publish(ringOf(1, 4, 'b'));
     read({});
     workers.deliver();
@@ -138,7 +138,7 @@ describe('a request on another worker', () => {
     expect(readBack).toEqual([outcome]);
   });
 
-  it('leaves the value out where only the head was asked for, and says how long it is', () => {
+  it('returns the length of the value instead of the value for a head-only read', () => {
     workers.publish(ringOf(1, 4, 'b'));
     read({ headOnly: true });
     workers.deliver();
@@ -150,7 +150,7 @@ describe('a request on another worker', () => {
     expect(readBack).toEqual([{ ...found, row, valueBytes: 1 }]);
   });
 
-  it('is never passed on a second time, even where the two rings name each other', () => {
+  it('is never forwarded twice, even if the two rings point at each other', () => {
     workers.a.replicas.record = ringOf(1, 4, 'b');
     workers.b.replicas.record = ringOf(2, 5, 'a');
     write();
@@ -164,7 +164,7 @@ describe('a request on another worker', () => {
     expect(written).toEqual([applied]);
   });
 
-  it('is written once when the wire repeats every frame', () => {
+  it('is written once when every frame is duplicated', () => {
     workers.publish(ringOf(1, 4, 'b'));
     write();
     workers.deliver(2);
@@ -174,7 +174,7 @@ describe('a request on another worker', () => {
     expect(written).toEqual([applied]);
   });
 
-  it('is refused where it names a partition that the key is not in', () => {
+  it('is rejected if the key is not in the specified partition', () => {
     workers.publish(ringOf(1, 4, 'b'));
     write();
     workers.b.replicas.record = {
@@ -200,7 +200,7 @@ describe('a request on another worker', () => {
     expect(written).toEqual([applied]);
   });
 
-  it('explains what is missing when the time is up', () => {
+  it('reports how many replicas are reachable when it times out', () => {
     workers.publish(ringOf(1, 4, 'b'));
     workers.disconnect();
     write();
@@ -214,7 +214,7 @@ describe('a request on another worker', () => {
     ]);
   });
 
-  it('is answered though a reason holds what the wire cannot carry', () => {
+  it('gets a response even if the reason is too long or not printable ASCII', () => {
     workers.publish(ringOf(1, 4, 'b'));
     write();
     workers.deliver();
@@ -225,7 +225,7 @@ describe('a request on another worker', () => {
 });
 
 describe('a failover', () => {
-  it('is only latency for a request that found no primary', () => {
+  it('only delays a request that found no reachable primary', () => {
     workers.publish(ringOf(1, 4, 'c'));
     write();
     read();
@@ -239,7 +239,7 @@ describe('a failover', () => {
     expect(readBack).toEqual([found]);
   });
 
-  it('makes a write unknown whose stream broke, and asks again for a read', () => {
+  it('gives a forwarded write an unknown outcome and retries a read when the connection closes', () => {
     workers.publish(ringOf(1, 4, 'b'));
     write();
     read();
@@ -252,7 +252,7 @@ describe('a failover', () => {
     expect(workers.a.coordinator.counts.forwardsBroken).toBe(2);
   });
 
-  it('asks the new primary for a read that the old one keeps', () => {
+  it('retries on the new primary a read that the old one has not responded to', () => {
     workers.publish(ringOf(1, 4, 'b'));
     read();
     workers.deliver();
@@ -263,7 +263,7 @@ describe('a failover', () => {
     expect(readBack).toEqual([found]);
   });
 
-  it('does not disturb requests of partitions that it does not concern', () => {
+  it('does not trigger retries for unaffected partitions', () => {
     workers.publish(ringOf(1, 4, 'b'));
     write();
     workers.deliver();
@@ -275,7 +275,7 @@ describe('a failover', () => {
     expect(workers.wire).toHaveLength(1);
   });
 
-  it('asks again for a read whose message was dropped', () => {
+  it('retries a read whose message was dropped', () => {
     workers.publish(ringOf(1, 4, 'b'));
     read();
     workers.wire.length = 0;
@@ -298,7 +298,7 @@ describe('an idempotency key', () => {
     return workers.a.replicas.takeWrite();
   };
 
-  it('lets a write with unknown outcome be repeated', () => {
+  it('allows a write with an unknown outcome to be retried', () => {
     const replayed = { ...applied, replayed: true };
     breakAndRecover().done(replayed);
     expect(written).toEqual([replayed]);
@@ -308,17 +308,17 @@ describe('an idempotency key', () => {
     { type: 'preconditionFailed', current: { epoch: 4, seq: 1 } },
     { type: 'absent' },
     notApplied('full'),
-  ])('does not turn unknown into a promise that nothing was applied: %j', (outcome) => {
+  ])('keeps the outcome unknown when the retry is rejected: %j', (outcome) => {
     breakAndRecover().done(outcome);
     expect(written).toMatchObject([{ type: 'unknown' }]);
   });
 
-  it('reports the use of one key for two requests', () => {
+  it('causes a conflict when it is reused for a different request', () => {
     breakAndRecover().done(notApplied('idempotencyConflict'));
     expect(written).toEqual([notApplied('idempotencyConflict')]);
   });
 
-  it('stays unknown when the time is up while waiting', () => {
+  it('keeps the outcome unknown when the retries time out', () => {
     breakAndRecover().done(notApplied('moving'));
     for (let passed = 0; passed < workers.limits.requestDeadlineMs; passed += 50) {
       workers.pass(50);
@@ -328,9 +328,9 @@ describe('an idempotency key', () => {
   });
 });
 
-describe('reads that any replica may answer', () => {
+describe('reads that any replica can serve', () => {
   it.each([{ consistency: 'eventual' as const }, { atLeast: { epoch: 4, seq: 3 } }])(
-    'ask this worker first, then the primary: %j',
+    'try the local replica first, then the primary: %j',
     (changes) => {
       workers.publish(ringOf(1, 4, 'b'));
       read(changes);
@@ -343,7 +343,7 @@ describe('reads that any replica may answer', () => {
     },
   );
 
-  it('are served with the primary and the quorum gone', () => {
+  it('succeed without a primary or a quorum', () => {
     workers.publish(ringOf(1, 4, 'b'));
     workers.disconnect();
     read({ consistency: 'eventual' });
@@ -352,8 +352,8 @@ describe('reads that any replica may answer', () => {
   });
 });
 
-describe('bounds', () => {
-  it('refuses more requests, and more bytes, than it can hold, and takes them again later', () => {
+describe('admission', () => {
+  it('rejects requests above the count or byte limit, and accepts them again later', () => {
     workers = new JoinedWorkers({ requestsMax: 2, requestBytesMax: 10 });
     workers.publish(ringOf(1, 4, 'a'));
     write({ value: new Uint8Array(8) });
@@ -368,7 +368,7 @@ describe('bounds', () => {
     expect(workers.a.coordinator.counts.overloaded).toBe(2);
   });
 
-  it('bounds what peers forward as well', () => {
+  it('also limits requests forwarded by peers', () => {
     workers = new JoinedWorkers({ requestsMax: 1 });
     workers.publish(ringOf(1, 4, 'b'));
     write();
@@ -381,7 +381,7 @@ describe('bounds', () => {
     expect(written[1]).toMatchObject({ type: 'notApplied', reason: 'overloaded' });
   });
 
-  it('waits for a first ring', () => {
+  it('queues a request until the initial ring arrives', () => {
     write();
     workers.publish(ringOf(1, 1, 'a'));
     workers.a.replicas.takeWrite().done(applied);

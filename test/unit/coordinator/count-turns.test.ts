@@ -4,7 +4,7 @@ import { PartitionsPage } from '../../../node/coordinator/ranges/partitions-page
 import type { LocalReplicas } from '../../../node/ports.js';
 import { TurnBudget } from '../../../node/turn-budget.js';
 
-it('a count of many keys is spread over turns', () => {
+it('spreads a count of many keys over several event loop iterations', () => {
   const turns: (() => void)[] = [];
   let reads = 0;
   const readRange = (_partition: number, _epoch: number, _read: unknown, done: unknown) => {

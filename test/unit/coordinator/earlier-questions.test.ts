@@ -1,4 +1,7 @@
-/** Reads that were asked again before they were answered: the first good answer is taken, whichever it is. */
+/**
+ * Tests reads that are retried before a response arrives: the first successful response to any attempt is
+ * used.
+ */
 import { beforeEach, describe, expect, it } from '@jest/globals';
 import type { ReadOutcome } from '../../../core/protocol/operation.js';
 import { found, get, JoinedWorkers } from './joined-workers.js';
@@ -8,7 +11,7 @@ const overloaded: ReadOutcome = { type: 'notApplied', reason: 'overloaded', deta
 let workers: JoinedWorkers;
 let readBack: ReadOutcome[];
 
-/** A read that is asked anew each second, with every question on the way to the primary. */
+/** Starts a read that is retried every second for `seconds`, and delivers every attempt to the primary. */
 function readAskedFor(seconds: number): void {
   workers.a.coordinator.read(get(), (outcome) => readBack.push(outcome));
   for (let second = 0; second < seconds; second += 1) {
@@ -24,8 +27,8 @@ beforeEach(() => {
   workers.publish(ringOf(1, 4, 'b'));
 });
 
-describe('a primary that takes its time', () => {
-  it('answers a read though it needs longer for each than the reader waits before it asks again', () => {
+describe('a read on a slow primary', () => {
+  it('succeeds even if each attempt takes longer than the retry interval', () => {
     readAskedFor(2);
     workers.b.replicas.takeRead().done(found);
     workers.deliver();
@@ -36,7 +39,7 @@ describe('a primary that takes its time', () => {
     expect(readBack).toEqual([found]);
   });
 
-  it('is not believed when it refuses what it has been asked again since', () => {
+  it('ignores the rejection of an earlier attempt', () => {
     readAskedFor(1);
     workers.b.replicas.takeRead().done(overloaded);
     workers.deliver();

@@ -1,4 +1,4 @@
-/** Forwards that arrive twice, late, or from a run before. */
+/** Tests forwarded requests that are duplicated, delayed, or from an earlier boot of the sender. */
 import { describe, expect, it } from '@jest/globals';
 import { defaultLimits } from '../../../core/limits.js';
 import type { PeerMessage } from '../../../core/protocol/peer-message.js';
@@ -9,7 +9,7 @@ import { LargeWrites } from '../../../node/coordinator/large-writes.js';
 import { ringOf } from '../../support/ring-of.js';
 import { put, ScriptedReplicas } from './joined-workers.js';
 
-/** Numbers that a run begins with: its wall clock in thousandths of a millisecond. */
+/** First request IDs of two boots. IDs start at the wall clock time in microseconds. */
 const earlierRun = 1_750_000_062_943_000;
 const clockSetBack = 1_750_000_011_174_000;
 
@@ -33,7 +33,7 @@ class Receiver {
     });
   }
 
-  /** True if the replica was asked. */
+  /** Delivers a forwarded write and returns whether it reached the replica. */
   takes(id: number, operation = put()): boolean {
     const before = this.replicas.writes.length;
     const partition = partitionOf(operation.key, this.replicas.record?.partitionCount ?? 1);
@@ -62,20 +62,20 @@ it.each([
 });
 
 describe('a forwarded write', () => {
-  it('that comes twice is done once', () => {
+  it('that arrives twice is executed once', () => {
     const b = new Receiver();
     expect([b.takes(earlierRun), b.takes(earlierRun), b.takes(earlierRun + 1)]).toEqual([true, false, true]);
     expect(b.takes(earlierRun)).toBe(false);
   });
 
-  it('counts from the beginning on the next stream', () => {
+  it('may use a lower request ID after a reconnect', () => {
     const b = new Receiver();
     b.takes(earlierRun + 5);
     b.disconnect();
     expect(b.takes(earlierRun)).toBe(true);
   });
 
-  it('is taken from a sender whose clock was set back, whatever comes late of its run before', () => {
+  it('is accepted after the clock of the sender was set back, despite late requests from before', () => {
     const b = new Receiver();
     b.takes(earlierRun + 5);
     b.disconnect();
@@ -86,7 +86,7 @@ describe('a forwarded write', () => {
     expect(b.takes(earlierRun + 6)).toBe(false);
   });
 
-  it('of a new run is told from repetitions however many runs there were', () => {
+  it('from a new boot is distinguished from a duplicate, after any number of boots', () => {
     const b = new Receiver();
     for (let run = 0; run < 10; run += 1) {
       const first = earlierRun - run * 5_000_000;

@@ -1,4 +1,4 @@
-/** Requests in flight: in order of arrival, whoever leaves first. */
+/** Checks that in-flight requests stay in arrival order, regardless of the order of removal. */
 import { describe, expect, it } from '@jest/globals';
 import fc from 'fast-check';
 import { InFlightRequests } from '../../../node/coordinator/in-flight-requests.js';
@@ -17,13 +17,13 @@ function listed(requests: InFlightRequests): number[] {
 }
 
 describe('InFlightRequests', () => {
-  it('holds what was added and not deleted, in order', () => {
+  it('lists the remaining requests in insertion order', () => {
     fc.assert(
       fc.property(fc.array(fc.nat({ max: 12 }), { maxLength: 60 }), (steps) => {
         const requests = new InFlightRequests();
         const held: Request[] = [];
         steps.forEach((step, number) => {
-          // Of those held, or a new one if there are not so many.
+          // Delete the request at index `step`, or add a new one if that index is out of range.
           const [gone] = step < held.length ? held.splice(step, 1) : [];
           if (gone !== undefined) {
             requests.delete(gone);

@@ -1,6 +1,6 @@
 /**
- * Two coordinators, each with a replica that a test scripts, joined by a wire that carries the real encoding.
- * Time moves only when the test says so.
+ * Test harness: two coordinators with scripted replicas, connected by a fake network that uses the real wire
+ * encoding. Time advances only when the test advances it.
  */
 import { assert } from '../../../core/assert.js';
 import { defaultLimits } from '../../../core/limits.js';
@@ -40,6 +40,7 @@ export interface AskedRange {
   done: (outcome: RangeOutcome) => void;
 }
 
+/** Local replicas that record each request and leave it pending until the test completes it. */
 export class ScriptedReplicas implements LocalReplicas {
   record: RingRecord | null = null;
   readonly writes: AskedWrite[] = [];
@@ -106,12 +107,13 @@ interface Side {
   replicas: ScriptedReplicas;
 }
 
+/** Two connected workers, `a` and `b`. A third worker, `c`, is always unreachable. */
 export class JoinedWorkers {
   now = 1_000;
   connected = true;
   readonly a: Side;
   readonly b: Side;
-  /** On the wire: encoded frames, with their destination. */
+  /** Encoded frames in transit, with their source and destination. */
   readonly wire: { to: WorkerId; from: WorkerId; frame: Uint8Array }[] = [];
   readonly limits: Limits;
 
@@ -139,7 +141,7 @@ export class JoinedWorkers {
     if (this.connected && to !== 'c') this.wire.push({ from, to, frame: encode(peerFrameCodec, [message]) });
   }
 
-  /** Everything on the wire arrives; `times` more than once for a wire that repeats itself. */
+  /** Delivers all frames in transit. Set `times` above 1 to duplicate them. */
   deliver(times = 1): void {
     for (const { from, to, frame } of this.wire.splice(0)) {
       const side = to === 'a' ? this.a : this.b;

@@ -1,4 +1,7 @@
-/** Large values wait for their turn; small ones and replication do not wait for them. */
+/**
+ * Tests admission control for large values, which are queued so that they do not delay small requests or
+ * replication.
+ */
 import { beforeEach, describe, expect, it } from '@jest/globals';
 import { defaultLimits } from '../../../core/limits.js';
 import type { ReadOutcome, WriteOutcome } from '../../../core/protocol/operation.js';
@@ -20,7 +23,7 @@ beforeEach(() => {
   readBack = [];
 });
 
-describe('a stream with much to carry', () => {
+describe('a congested peer connection', () => {
   let calls: (() => void)[];
 
   beforeEach(() => {
@@ -29,7 +32,7 @@ describe('a stream with much to carry', () => {
     workers.publish(ringOf(1, 4, 'b'));
   });
 
-  it('takes a large write once there is room, and small ones at once', () => {
+  it('sends small writes immediately, and a large write once there is capacity', () => {
     write({ value: large });
     expect(workers.wire).toEqual([]);
     write();
@@ -38,7 +41,7 @@ describe('a stream with much to carry', () => {
     expect(workers.wire).toHaveLength(2);
   });
 
-  it('says that a large write was not applied if there never is room, or too late', () => {
+  it('rejects a large write as overloaded if capacity frees up too late or never', () => {
     write({ value: large });
     write({ value: large });
     workers.pass(workers.limits.requestDeadlineMs - 1_000);
@@ -50,7 +53,7 @@ describe('a stream with much to carry', () => {
     expect(workers.wire).toEqual([]);
   });
 
-  it('asks for room anew on the next stream', () => {
+  it('requests capacity again after a reconnect', () => {
     write({ value: large });
     workers.disconnect();
     workers.reconnect();
@@ -60,7 +63,7 @@ describe('a stream with much to carry', () => {
   });
 });
 
-it('refuses large values that are read where too many wait to be sent, and small ones never', () => {
+it('rejects reads of large values, but not small ones, while the send queue is long', () => {
   let bulkBytes = 0;
   workers = new JoinedWorkers({ bulkBytesTo: () => bulkBytes });
   workers.publish(ringOf(1, 4, 'b'));
@@ -76,7 +79,7 @@ it('refuses large values that are read where too many wait to be sent, and small
   expect(readBack).toMatchObject([{ type: 'notApplied', reason: 'overloaded' }, { type: 'found' }]);
 });
 
-describe('a primary that is sent more than its disks take', () => {
+describe('a primary that receives more writes than its disks can handle', () => {
   const value = new Uint8Array(1024 * 1024);
 
   beforeEach(() => {
@@ -85,7 +88,7 @@ describe('a primary that is sent more than its disks take', () => {
     for (let count = 0; count < 20; count += 1) write({ value });
   });
 
-  it('lets in some large values and every small one', () => {
+  it('admits some large values and all small ones', () => {
     const begun = workers.a.replicas.writes.length;
     expect(begun).toBeGreaterThan(0);
     expect(begun).toBeLessThan(20);
@@ -93,12 +96,12 @@ describe('a primary that is sent more than its disks take', () => {
     expect(workers.a.replicas.writes).toHaveLength(begun + 1);
   });
 
-  it('lets the next in as others are committed', () => {
+  it('admits queued writes as earlier ones commit', () => {
     for (let count = 0; count < 20; count += 1) workers.a.replicas.takeWrite().done(applied);
     expect(written).toEqual(Array(20).fill(applied));
   });
 
-  it('refuses what has waited for too long while its outcome is certain', () => {
+  it('rejects writes that have been queued too long, while they are certainly not applied', () => {
     workers.pass(workers.limits.requestDeadlineMs - 1_000);
     const begun = workers.a.replicas.writes.length;
     expect(begun).toBeLessThan(10);
@@ -106,14 +109,14 @@ describe('a primary that is sent more than its disks take', () => {
     expect(written[0]).toMatchObject(overloaded);
   });
 
-  it('takes others before they are refused when those before them are stuck, and not as many', () => {
+  it('admits one more write before the deadline when the earlier ones are stalled', () => {
     const begun = workers.a.replicas.writes.length;
     workers.pass(workers.limits.requestDeadlineMs * 0.4);
     expect(workers.a.replicas.writes).toHaveLength(begun + 1);
     expect(written).toEqual([]);
   });
 
-  it('keeps room for small requests beside as many large ones as come', () => {
+  it('reserves capacity for small requests regardless of the number of large ones', () => {
     for (let count = 0; count < 100; count += 1) write({ value });
     written = [];
     write();
@@ -122,7 +125,7 @@ describe('a primary that is sent more than its disks take', () => {
   });
 });
 
-it('refuses what waits the sooner, the longer commits take; one finds out when they take less', () => {
+it('rejects queued writes sooner when commits are slow, but admits one to detect a recovery', () => {
   const { requestDeadlineMs } = defaultLimits;
   const value = new Uint8Array(1024 * 1024);
   workers = new JoinedWorkers();
@@ -140,7 +143,7 @@ it('refuses what waits the sooner, the longer commits take; one finds out when t
   expect(written).toEqual([]);
 });
 
-it('refuses no large value for its little time where nothing is under way', () => {
+it('admits a large value with little time left if no other write is in flight', () => {
   workers = new JoinedWorkers();
   workers.publish(ringOf(1, 4, 'a'));
   write({ value: large });

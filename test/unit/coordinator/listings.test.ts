@@ -1,6 +1,6 @@
 /**
- * Listings over several workers: whatever lies where, and whatever moves meanwhile, the pages together are
- * what a sorted list would be.
+ * Tests key listing across workers: regardless of where keys are stored and of concurrent partition moves,
+ * the concatenated pages equal the sorted list of keys.
  */
 import { describe, expect, it } from '@jest/globals';
 import fc from 'fast-check';
@@ -23,7 +23,7 @@ const bytes = (text: string) => new TextEncoder().encode(text);
 const workers = ['a', 'b', 'c'];
 const partitionCount = 8;
 
-/** Workers whose partitions are maps, joined by the real encoding. */
+/** Workers with in-memory partitions, connected through the real wire encoding. */
 class Cluster {
   now = 1_000;
   readonly gateways = new Map<WorkerId, Gateway>();
@@ -92,7 +92,8 @@ class Cluster {
       },
       readRange: (partition, _epoch, read, done) => {
         const found = readModelRange(this.partitions.get(partition) ?? new Map(), 0, read);
-        // Some answer later, as those that have to ask their backups do.
+        // Some partitions respond asynchronously, like a primary that must confirm the read with its
+        // followers.
         const answer = () =>
           done(isPrimary(partition) && found !== 'corrupt' ? { type: 'found', ...found } : moved);
         if (partition % 2 === 0) answer();
@@ -107,12 +108,12 @@ class Cluster {
     this.work.push(() => {
       for (const received of decode(peerFrameCodec, frame))
         this.gateways.get(to)?.peerMessage(from, received);
-      // As a stream does, which reads the next frame into the same memory.
+      // Overwrite the buffer, as a real connection does when it reads the next frame.
       frame.fill(0);
     });
   }
 
-  /** Everything that is under way, and `ms` of time. */
+  /** Runs all pending work and advances time by `ms`. */
   pass(ms = 0): void {
     const end = this.now + ms;
     do {
@@ -149,7 +150,7 @@ function namesOf(result: RangeResult): string[] {
   return result.rows.map(({ key }) => Buffer.from(key).toString());
 }
 
-/** One level of a sorted list, as a person would write it down. */
+/** Reference implementation of delimiter grouping: collapses sorted keys to one level below `prefix`. */
 function levelOf(sorted: readonly string[], prefix: string, delimiter: string): string[] {
   const names = sorted.map((name) => {
     const at = delimiter === '' ? -1 : name.indexOf(delimiter, prefix.length);
@@ -160,8 +161,8 @@ function levelOf(sorted: readonly string[], prefix: string, delimiter: string): 
 
 const name = fc.stringMatching(/^[ab/{}é]{1,7}$/);
 
-describe('pages over all partitions', () => {
-  it('are the sorted list, forwards and backwards, with levels and values', () => {
+describe('a listing across all partitions', () => {
+  it('pages through the sorted keys in both directions, with delimiters and values', () => {
     const wanted = fc.constantFrom('keys' as const, 'values' as const);
     const options = fc.record({
       prefix: fc.constantFrom('', 'a', 'a/', '{a}', 'é'),
@@ -196,22 +197,22 @@ describe('pages over all partitions', () => {
     );
   });
 
-  it('are full wherever more is left', () => {
+  it('fills the page when more keys remain', () => {
     const keys = Array.from({ length: 500 }, (_, index) => `key-${index}`);
     const result = new Cluster(keys).ask({ limit: 100 });
     expect(namesOf(result)).toEqual([...keys].sort().slice(0, 100));
   });
 
-  it('count without listing', () => {
+  it('counts keys without returning them', () => {
     const keys = Array.from({ length: 300 }, (_, index) => `${index % 2}/${index}`);
     expect(new Cluster(keys).ask({ text: '1/', wanted: 'count' })).toMatchObject({ count: 150, rows: [] });
   });
 });
 
-describe('workers that do not answer', () => {
+describe('a listing with an unavailable worker', () => {
   const keys = Array.from({ length: 40 }, (_, index) => `key-${index}`);
 
-  it('leave no gap: the question fails, and says why', () => {
+  it('fails with the reason instead of omitting keys', () => {
     const cluster = new Cluster(keys);
     cluster.refusing.add('b');
     expect(cluster.ask()).toEqual({ type: 'notApplied', reason: 'moved', detail: 'not here' });
@@ -220,7 +221,7 @@ describe('workers that do not answer', () => {
     expect(cluster.ask()).toMatchObject({ type: 'notApplied', reason: 'unavailable' });
   });
 
-  it('are asked again when they are back', () => {
+  it('is retried and succeeds when the worker recovers', () => {
     const cluster = new Cluster(keys);
     cluster.refusing.add('b');
     const results: RangeResult[] = [];

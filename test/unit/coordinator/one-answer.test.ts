@@ -1,4 +1,4 @@
-/** Any order of faults and answers: one answer for each request. */
+/** Property test: every request gets exactly one response under any sequence of faults and responses. */
 import { describe, expect, it } from '@jest/globals';
 import fc from 'fast-check';
 import { applied, found, get, JoinedWorkers, put } from './joined-workers.js';
@@ -8,7 +8,7 @@ import { ringOf } from '../../support/ring-of.js';
 const moved: WriteOutcome = { type: 'notApplied', reason: 'moved', detail: '' };
 
 describe('the coordinator', () => {
-  it('answers every request exactly once, whatever happens', () => {
+  it('responds to every request exactly once under arbitrary faults', () => {
     const step = fc.constantFrom(
       'write',
       'read',

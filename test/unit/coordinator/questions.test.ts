@@ -19,7 +19,7 @@ function asked() {
   return { ask, results };
 }
 
-it('a question in a form that is not known is answered so, and takes no place from those after it', () => {
+it('responds to a malformed RPC with unknownKind, without using up a concurrency slot', () => {
   const { ask, results } = asked();
   for (let id = 0; id < 1_000; id += 1) ask(id, 'number', new Uint8Array(3));
   ask(1_000, 'number', new Uint8Array(4));
@@ -27,7 +27,7 @@ it('a question in a form that is not known is answered so, and takes no place fr
   expect(results()[1_000]).toBe('answered');
 });
 
-it('questions that wait are bounded, and take no place from those of another kind', () => {
+it('limits pending RPCs separately for each kind', () => {
   const { ask, results } = asked();
   for (let id = 0; id < 1_000; id += 1) ask(id, 'change', new Uint8Array(0));
   ask(1_000, 'number', new Uint8Array(4));

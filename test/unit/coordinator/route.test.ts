@@ -1,4 +1,4 @@
-/** Whom a request is sent to. */
+/** Tests which worker a request is routed to. */
 import { describe, expect, it } from '@jest/globals';
 import { routeToPrimary, routeToVoter } from '../../../node/coordinator/route.js';
 import { ringOf } from '../../support/ring-of.js';
@@ -22,7 +22,7 @@ describe('the route to the primary', () => {
     expect(routeToPrimary(seenBy('d', ['b']), 0, record('b'))).toEqual({ type: 'peer', peer: 'b' });
   });
 
-  it('tells a primary that is away from a quorum that is away', () => {
+  it('distinguishes an unreachable primary from an unreachable quorum', () => {
     expect(routeToPrimary(seenBy('a', ['c']), 3, record('b'))).toEqual({
       type: 'none',
       reason: 'unavailable',
@@ -37,7 +37,7 @@ describe('the route to the primary', () => {
 });
 
 describe('the route to any voter', () => {
-  it('prefers this worker, then the primary, then goes round', () => {
+  it('prefers the local worker, then the primary, then rotates through the voters', () => {
     const routes = [0, 1, 2, 3].map((attempt) =>
       routeToVoter(seenBy('c', ['a', 'b']), 0, record('b'), attempt),
     );
@@ -49,7 +49,7 @@ describe('the route to any voter', () => {
     ]);
   });
 
-  it('leaves out who is not connected, and a worker that is no voter', () => {
+  it('skips disconnected voters, and the local worker if it is not a voter', () => {
     const routes = [0, 1].map((attempt) => routeToVoter(seenBy('d', ['a']), 0, record('b'), attempt));
     expect(routes).toEqual([
       { type: 'peer', peer: 'a' },

@@ -1,10 +1,13 @@
-/** Writes that may have waited while their worker was stopped: what they repeat may be forgotten. */
+/**
+ * Tests writes after a long process pause. They may be retries that waited during the pause and whose
+ * idempotency records have since expired.
+ */
 import { expect, it } from '@jest/globals';
 import type { WriteOutcome } from '../../../core/protocol/operation.js';
 import { ringOf } from '../../support/ring-of.js';
 import { found, get, JoinedWorkers, put } from './joined-workers.js';
 
-it('refuses writes right after a long standstill, before and after its first tick, and reads none the less', () => {
+it('rejects writes but serves reads right after a long pause, before and after the first tick', () => {
   const workers = new JoinedWorkers();
   workers.publish(ringOf(1, 4, 'a'));
   const { coordinator, replicas } = workers.a;

@@ -1,8 +1,11 @@
-/** Work that would hold up others is spread over turns of the event loop. */
+/**
+ * Checks that `TurnBudget` spreads expensive work over event loop iterations, so that it does not block other
+ * work.
+ */
 import { expect, it } from '@jest/globals';
 import { TurnBudget } from '../../../node/turn-budget.js';
 
-/** Pieces of work of one cost, by the turn that each ran in. */
+/** Runs `pieces` tasks of equal cost and returns their indexes, grouped by event loop iteration. */
 function turnsOf(cost: number, pieces: number): number[][] {
   const atEnd: (() => void)[] = [];
   const budget = new TurnBudget(100, (run) => atEnd.push(run));
@@ -20,14 +23,14 @@ function turnsOf(cost: number, pieces: number): number[][] {
   return turns.filter((turn) => turn.length > 0);
 }
 
-it('does one dear piece in each turn, in order', () => {
+it('runs one expensive task per iteration, in order', () => {
   expect(turnsOf(200, 3)).toEqual([[0], [1], [2]]);
 });
 
-it('does several that fit', () => {
+it('runs several tasks per iteration if they fit the budget', () => {
   expect(turnsOf(50, 5)).toEqual([[0, 1], [2, 3], [4]]);
 });
 
-it('never makes free ones wait', () => {
+it('never defers tasks that have no cost', () => {
   expect(turnsOf(0, 2_000)).toHaveLength(1);
 });

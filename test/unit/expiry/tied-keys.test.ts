@@ -1,4 +1,4 @@
-/** Keys that end with another one: on a primary whose disk, table and backups the test plays. */
+/** Tests cascading deletion of dependent keys, on a primary with scripted disk, table and followers. */
 import { expect, it } from '@jest/globals';
 import type { WriteOperation, WriteOutcome } from '../../../core/protocol/operation.js';
 import { decodeResult, encodeTransaction } from '../../../core/protocol/transaction.js';
@@ -14,7 +14,7 @@ class Primary {
   readonly a: ScriptedWorker;
   private keeper: ExpiryKeeper;
 
-  /** `applyDelayMs`: so long the table shows what was deleted. */
+  /** @param applyDelayMs - How long the table still shows a key after its deletion is committed. */
   constructor(applyDelayMs = 1) {
     this.a = new ScriptedWorker({}, { applyDelayMs });
     this.a.serve(2);
@@ -27,12 +27,12 @@ class Primary {
     return keeper;
   }
 
-  /** As a new primary, which remembers nothing. */
+  /** Replaces the expiry sweeper with one that has no cached state, as after a failover. */
   forget(): void {
     this.keeper = this.newKeeper();
   }
 
-  /** Time passes, and a backup has all there is. */
+  /** Advances time by 50 ms and has a follower acknowledge all entries. */
   step(): void {
     this.a.pass(50);
     this.keeper.tick();
@@ -51,7 +51,7 @@ class Primary {
     return outcome;
   }
 
-  /** Not committed before the next step. */
+  /** Starts writing a dependent key, which is not committed until the next `step`. */
   beginTie(name: string): void {
     const key = bytes(name);
     const operations = [
@@ -88,30 +88,33 @@ class Primary {
   }
 }
 
-it.each([1, 4_000])('hundreds of them end in groups, and their owner last (%i ms)', (applyDelayMs) => {
-  const primary = new Primary(applyDelayMs);
-  expect(primary.open(2_000)).toBe('applied');
-  const names = Array.from({ length: 450 }, (_, at) => `{s}${at}`);
-  for (let at = 0; at < names.length; at += 150)
-    expect(primary.tie(...names.slice(at, at + 150))).toBe('applied');
-  const left = () => names.filter((name) => primary.has(name)).length;
-  const seen = new Set<number>();
-  for (let steps = 0; primary.has('{s}') && steps < 500; steps += 1) {
-    primary.step();
-    seen.add(left());
-    if (left() === names.length || left() === 0) continue;
-    // Nobody goes on with it, and a new primary does what is left.
-    const expire = { ...plain, type: 'expire', key: session, by: 60_000 } as const;
-    expect(primary.transact([expire])).toBe('condition');
-    primary.forget();
-  }
-  expect([primary.has('{s}'), left()]).toEqual([false, 0]);
-  expect(seen.size).toBeGreaterThan(2);
-  expect(primary.open(60_000)).toBe('applied');
-  expect(primary.tie('{s}0')).toBe('applied');
-});
+it.each([1, 4_000])(
+  'deletes hundreds of dependent keys in batches, and their owner last (apply delay %i ms)',
+  (applyDelayMs) => {
+    const primary = new Primary(applyDelayMs);
+    expect(primary.open(2_000)).toBe('applied');
+    const names = Array.from({ length: 450 }, (_, at) => `{s}${at}`);
+    for (let at = 0; at < names.length; at += 150)
+      expect(primary.tie(...names.slice(at, at + 150))).toBe('applied');
+    const left = () => names.filter((name) => primary.has(name)).length;
+    const seen = new Set<number>();
+    for (let steps = 0; primary.has('{s}') && steps < 500; steps += 1) {
+      primary.step();
+      seen.add(left());
+      if (left() === names.length || left() === 0) continue;
+      // The owner can no longer be renewed, and a new primary finishes the deletion.
+      const expire = { ...plain, type: 'expire', key: session, by: 60_000 } as const;
+      expect(primary.transact([expire])).toBe('condition');
+      primary.forget();
+    }
+    expect([primary.has('{s}'), left()]).toEqual([false, 0]);
+    expect(seen.size).toBeGreaterThan(2);
+    expect(primary.open(60_000)).toBe('applied');
+    expect(primary.tie('{s}0')).toBe('applied');
+  },
+);
 
-it('a deletion ends them first, if it is one', () => {
+it('deletes dependent keys with their owner, unless the precondition fails', () => {
   const primary = new Primary();
   primary.open(60_000);
   primary.tie('{s}a', '{s}b');
@@ -124,7 +127,7 @@ it('a deletion ends them first, if it is one', () => {
   expect(primary.tie('{s}a')).toBe('noOwner');
 });
 
-it('one that was written since stays, and so does its owner while it is renewed', () => {
+it('keeps dependent keys while the owner is renewed, and detaches one that is overwritten', () => {
   const primary = new Primary();
   primary.open(1_000);
   primary.tie('{s}a', '{s}b');
@@ -137,7 +140,7 @@ it('one that was written since stays, and so does its owner while it is renewed'
   expect(['{s}', '{s}a', '{s}b'].map((name) => primary.has(name))).toEqual([false, false, true]);
 });
 
-it('many that are due at once all end, also while the table still shows the first of them', () => {
+it('expires many keys that are due at once, even while the table still shows the first ones', () => {
   const primary = new Primary(4_000);
   const names = Array.from({ length: 900 }, (_, at) => `{s}${at}`);
   for (let at = 0; at < names.length; at += 300)
@@ -151,7 +154,7 @@ it('many that are due at once all end, also while the table still shows the firs
   expect(names.filter((name) => primary.has(name))).toEqual([]);
 });
 
-it('one that is in flight when a new primary looks for the first time is not overlooked', () => {
+it('tracks a dependent key that is in flight during the first scan of a new primary', () => {
   const primary = new Primary();
   primary.open(60_000);
   primary.forget();
@@ -162,7 +165,7 @@ it('one that is in flight when a new primary looks for the first time is not ove
   expect(['{s}', '{s}a'].map((name) => primary.has(name))).toEqual([false, false]);
 });
 
-it('one that waits for a mark is known to be tied before anything else is looked at', () => {
+it('tracks a dependent key whose write is paused for a consistent cut', () => {
   const primary = new Primary();
   primary.open(60_000);
   primary.step();

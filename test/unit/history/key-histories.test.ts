@@ -1,4 +1,4 @@
-/** Who is asked for what a key had before, and how a log is looked through. */
+/** Tests version history reads: which voters are queried, and how the log is scanned. */
 import { expect, it } from '@jest/globals';
 import { defaultLimits } from '../../../core/limits.js';
 import { encodeEntry } from '../../../core/protocol/entry.js';
@@ -20,7 +20,7 @@ function entryOf(seq: number, key: string, value: string): Entry {
   return encodeEntry({ kind: 'put', version, key: bytes(key), value: bytes(value), ...rest }, () => 0);
 }
 
-/** Three voters with one log, of which each remembers another part; `a` is the primary. */
+/** Three voters that share one log, each compacted up to its own position. `a` is the primary. */
 class Voters {
   now = 0;
   readonly reads: PastRead[] = [];
@@ -86,7 +86,7 @@ const value = (result: HistoryResult | undefined) =>
     ? result.changes.map((change) => Buffer.from(change.value).toString())
     : result?.type;
 
-it('a value that the primary has forgotten is had from another voter', () => {
+it('fetches a value from another voter when the primary has compacted it', () => {
   const voters = new Voters(log, { a: 2, b: 0, c: 2 });
   for (const id of ['a', 'b', 'c']) {
     expect(value(voters.ask(id, version(1)))).toEqual(['one']);
@@ -97,7 +97,7 @@ it('a value that the primary has forgotten is had from another voter', () => {
   expect(value(voters.ask('c', version(1)))).toBe('gone');
 });
 
-it('what was never written is known by the primary alone', () => {
+it('requires the primary to establish that a version was never written', () => {
   const voters = new Voters(log, { a: 0, b: 0, c: 0 });
   expect(value(voters.ask('b', version(99)))).toEqual([]);
   expect(value(voters.ask('b', version(3, 7)))).toEqual([]);
@@ -105,7 +105,7 @@ it('what was never written is known by the primary alone', () => {
   expect(value(voters.ask('b', version(99)))).toBe('notApplied');
 });
 
-it('a log is looked through to its beginning, whatever the size of its entries', () => {
+it('pages back to the start of the log with bounded reads, regardless of entry size', () => {
   const large = 'x'.repeat(300_000);
   const entries = Array.from({ length: 3_000 }, (_, at) =>
     entryOf(at + 1, at % 100 === 0 ? 'k' : 'other', at > 1_000 && at < 1_020 ? large : String(at)),

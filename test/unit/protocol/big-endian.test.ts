@@ -1,4 +1,4 @@
-/** Numbers in bytes are what a DataView reads and writes. */
+/** Checks the big-endian accessors against `DataView`. */
 import { describe, expect, it } from '@jest/globals';
 import fc from 'fast-check';
 import {
@@ -11,7 +11,7 @@ import {
 } from '../../../core/protocol/big-endian.js';
 
 describe('big-endian numbers', () => {
-  it('are those of a DataView, in both directions', () => {
+  it('are read and written exactly as by DataView', () => {
     const [u16, u32] = [fc.integer({ min: 0, max: 0xffff }), fc.integer({ min: 0, max: 0xffff_ffff })];
     fc.assert(
       fc.property(u16, u32, fc.double(), (short, long, float) => {

@@ -1,4 +1,4 @@
-/** The codecs that are written out by hand write and read what the descriptions say. */
+/** Checks that the hand-written codecs for hot-path peer messages match the schema-based codec. */
 import { describe, expect, it } from '@jest/globals';
 import fc from 'fast-check';
 import { notAppliedReasons } from '../../../core/protocol/operation.js';
@@ -93,7 +93,7 @@ const messages: Record<string, fc.Arbitrary<PeerMessage>> = {
 };
 
 describe.each(Object.entries(messages))('%s', (_type, message) => {
-  it('is written as described, and read back', () => {
+  it('encodes like the schema-based codec and round-trips', () => {
     fc.assert(
       fc.property(message, (sent) => {
         const written = encode(peerMessageCodec, sent);
@@ -104,11 +104,11 @@ describe.each(Object.entries(messages))('%s', (_type, message) => {
     );
   });
 
-  it('is refused where the description refuses it', () => {
+  it('handles corrupt and truncated input like the schema-based codec', () => {
     fc.assert(
       fc.property(message, fc.nat(), fc.nat(255), (sent, at, byte) => {
         const written = encode(peerMessageCodec, sent);
-        // The kind stays: another kind would be another message.
+        // Leave the type byte intact: changing it would produce a different message type.
         const position = 1 + (at % (written.length - 1));
         written[position] = byte;
         expect(reading(peerMessageCodec, written)).toEqual(reading(describedMessageCodec, written));
@@ -119,7 +119,7 @@ describe.each(Object.entries(messages))('%s', (_type, message) => {
   });
 });
 
-/** What came of it, refusals included. */
+/** Returns the decoded message, or `'refused'` if decoding throws a `WireError`. */
 function reading(codec: typeof peerMessageCodec, bytes: Uint8Array): unknown {
   try {
     return decode(codec, bytes);

@@ -1,4 +1,7 @@
-/** Whole numbers that come as floats are held as small ones: V8's own serialization tells the two apart. */
+/**
+ * Checks that integers decoded from floats are stored as V8 small integers (Smis). V8's serialization format
+ * distinguishes the two representations.
+ */
 import { describe, expect, it } from '@jest/globals';
 import fc from 'fast-check';
 import { serialize } from 'node:v8';
@@ -6,7 +9,9 @@ import { asWhole } from '../../../core/protocol/big-endian.js';
 import { encodeEntry, entryContent, parseEntry } from '../../../core/protocol/entry.js';
 import { unpackEntries, packEntries } from '../../../node/storage/entry-batch.js';
 
-/** After two bytes of the format: `I` for a small whole number, `N` for a float. */
+/**
+ * Returns whether `value` is a Smi. The tag after the two-byte header is `I` for a Smi and `N` for a float.
+ */
 function isSmall(value: unknown): boolean {
   return typeof value === 'number' && serialize(value)[2] === 'I'.charCodeAt(0);
 }
@@ -27,15 +32,15 @@ const entry = encodeEntry(
   checksum,
 );
 
-describe('whole numbers', () => {
-  it('can be told from floats', () => {
+describe('small integer representation', () => {
+  it('is distinguishable from a float, and is produced by asWhole', () => {
     const [float = 0] = Float64Array.of(7);
     expect(isSmall(7)).toBe(true);
     expect(isSmall(float)).toBe(false);
     expect(isSmall(asWhole(float))).toBe(true);
   });
 
-  it('are the same numbers', () => {
+  it('preserves the numeric value', () => {
     const any = fc.oneof(fc.integer(), fc.maxSafeNat(), fc.double({ noNaN: true }));
     fc.assert(fc.property(any, (value) => expect(asWhole(value) === value).toBe(true)));
     for (const value of [2 ** 31 - 1, 2 ** 31, -(2 ** 31), 2 ** 32, 2 ** 53 - 1, 0.5, -0.5, Infinity])
@@ -44,7 +49,7 @@ describe('whole numbers', () => {
     expect(asWhole(NaN)).toBeNaN();
   });
 
-  it('are held as such in an entry, wherever it comes from', () => {
+  it('is used for the epoch and sequence number of parsed and unpacked entries', () => {
     const parsed = parseEntry(entry.bytes, checksum);
     expect(parsed).toEqual(entry);
     const [unpacked] = unpackEntries(packEntries([parsed]));

@@ -1,4 +1,7 @@
-/** Who may do what: which document a worker takes, from whom, when it counts, and to whom it is passed on. */
+/**
+ * Tests access policy distribution: which policies a worker accepts, from which senders, when they take
+ * effect, and which peers it forwards them to.
+ */
 import { afterEach, describe, expect, it } from '@jest/globals';
 import type { AccessCopy } from '../../../core/protocol/access-copy.js';
 import { breakRule, mendRules } from '../../../core/rules.js';
@@ -9,7 +12,7 @@ afterEach(mendRules);
 
 const copy = (version: number): AccessCopy => ({ version, hash: 'good', body: Uint8Array.of(version % 256) });
 
-/** A worker whose disk the test answers, and what its gate was told. */
+/** Starts a worker whose policy writes the test completes. `adopted` lists the versions that took effect. */
 function started(found: AccessCopy | null) {
   const adopted: number[] = [];
   const disk: (() => void)[] = [];
@@ -30,8 +33,8 @@ function started(found: AccessCopy | null) {
   return { a, adopted, disk, fromController, fromPeer };
 }
 
-describe('a worker', () => {
-  it('takes newer documents alone, and only once they are on the disk', () => {
+describe('a worker that receives an access policy', () => {
+  it('applies only newer versions, and only after persisting them', () => {
     const { a, adopted, disk, fromController, fromPeer } = started(null);
     a.worker.controllerRequest('c', { type: 'access', ...copy(5) });
     expect([adopted, disk.length]).toEqual([[], 1]);
@@ -42,14 +45,14 @@ describe('a worker', () => {
     expect(a.toldAccess.at(-1)).toBe(7);
   });
 
-  it('would go back to an older one, if no rule forbade it', () => {
+  it('accepts an outdated policy when access-never-older is disabled', () => {
     const { adopted, fromController } = started(null);
     breakRule('access-never-older');
     for (const version of [5, 4]) fromController(version);
     expect(adopted).toEqual([5, 4]);
   });
 
-  it('keeps what it has where another one is damaged, and takes the next', () => {
+  it('keeps its policy when an update is corrupt, and accepts the next valid one', () => {
     const { adopted, fromController } = started(null);
     fromController(5);
     fromController(6, 'bad');
@@ -57,14 +60,14 @@ describe('a worker', () => {
     expect(adopted).toEqual([5, 6]);
   });
 
-  it('takes none with a version that nobody can count to', () => {
+  it('ignores a policy with an out-of-range version', () => {
     const { adopted, fromController } = started(null);
     fromController(Number.MAX_SAFE_INTEGER);
     fromController(1);
     expect(adopted).toEqual([1]);
   });
 
-  it('takes none of a worker that its ring does not name', () => {
+  it('ignores a policy from a worker that is not a ring member', () => {
     const { a, adopted, fromPeer } = started(null);
     a.publish({ epoch: 1 });
     a.worker.peerConnected({ id: 'x', storeId: 's', bootCount: 1, runId: 'run' });
@@ -74,8 +77,8 @@ describe('a worker', () => {
   });
 });
 
-describe('what lay on its disk', () => {
-  it('counts once a peer has nothing newer', () => {
+describe('an access policy loaded from disk', () => {
+  it('takes effect once a peer reports no newer version', () => {
     const { a, adopted } = started(copy(5));
     expect(a.take('b', 'accessVersion')).toEqual([{ type: 'accessVersion', version: 5 }]);
     expect(adopted).toEqual([]);
@@ -83,7 +86,7 @@ describe('what lay on its disk', () => {
     expect(adopted).toEqual([5]);
   });
 
-  it('never counts where a peer has a newer one, which it asks for', () => {
+  it('is skipped when a peer has a newer version, which the worker requests', () => {
     const { a, adopted, fromPeer } = started(copy(5));
     a.take('b', 'accessVersion');
     a.from('b', { type: 'accessVersion', version: 6 });
@@ -92,14 +95,14 @@ describe('what lay on its disk', () => {
     expect(adopted).toEqual([6]);
   });
 
-  it('counts if the controller has no newer one', () => {
+  it('takes effect when the controller has no newer version', () => {
     const controlled = started(copy(5));
     controlled.fromController(5);
     expect(controlled.adopted).toEqual([5]);
   });
 });
 
-it('a peer that lacks a document is sent it, once', () => {
+it('sends the access policy once to a peer that lacks it', () => {
   const { a, fromController } = started(null);
   expect(a.take('b', 'accessVersion')).toEqual([]);
   fromController(5);

@@ -1,4 +1,7 @@
-/** Memory is bounded by what the table has not applied: beyond that no entry is taken. */
+/**
+ * Tests backpressure on apply lag: a replica bounds its memory by rejecting entries while too many bytes are
+ * not yet applied to the table.
+ */
 import { describe, expect, it } from '@jest/globals';
 import { defaultLimits } from '../../../core/limits.js';
 import { encodeEntry } from '../../../core/protocol/entry.js';
@@ -22,8 +25,8 @@ function follow(a: ScriptedWorker, commitSeq: number, entries: Entry[]): void {
   a.settle();
 }
 
-describe('a replica whose table lags by many bytes', () => {
-  it('takes no more entries until it has applied them, every time', () => {
+describe('a replica at the apply lag byte limit', () => {
+  it('rejects entries until the backlog is applied, each time it reaches the limit', () => {
     const a = new ScriptedWorker();
     for (let round = 0; round < 3; round += 1) {
       const before = a.replica.log.lastSeq;
@@ -48,7 +51,7 @@ describe('a replica whose table lags by many bytes', () => {
   });
 });
 
-it('refuses large values, and takes small ones, while the table lags by more than half of that', () => {
+it('rejects large values but accepts small ones while the apply lag exceeds half the limit', () => {
   const a = new ScriptedWorker();
   for (let at = 1; at <= count / 2; at += 1) follow(a, 0, [large(at)]);
   a.serve(2);

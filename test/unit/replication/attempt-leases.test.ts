@@ -4,8 +4,8 @@ import { ScriptedWorker } from './harness.js';
 
 const leasesWanted = (a: ScriptedWorker) => a.take('b', 'append').map(({ wantsLease }) => wantsLease);
 
-describe('an attempt that no ring names', () => {
-  it('asks for no lease, which the fence of the next attempt would have to wait for', () => {
+describe('a leader that the ring has not confirmed', () => {
+  it('requests no read lease, because the next fence would have to wait for it to expire', () => {
     const a = new ScriptedWorker();
     a.lead(2);
     a.pass(2 * defaultLimits.leaseMs);
@@ -15,7 +15,7 @@ describe('an attempt that no ring names', () => {
     expect(wanted).not.toContain(true);
   });
 
-  it('asks for one as soon as a ring does', () => {
+  it('requests a read lease as soon as the ring confirms it', () => {
     const a = new ScriptedWorker();
     a.lead(2);
     a.settle();

@@ -1,4 +1,4 @@
-/** Which positions of a log its watchers can go on from. */
+/** Tests which log positions a watcher can resume from, and which entries historical reads return. */
 import { afterEach, expect, it } from '@jest/globals';
 import { ChangeReads, reachesBackTo } from '../../../core/replication/primary/change-reads.js';
 import type { Reads } from '../../../core/replication/primary/reads.js';
@@ -8,7 +8,7 @@ import type { Replica } from '../../../core/replication/state/replica.js';
 import { breakRule, mendRules } from '../../../core/rules.js';
 import { entries } from '../../storage/entries.js';
 
-/** Epoch 1 wrote two entries, and epoch 3 the two behind them. */
+/** Epoch 1 wrote entries 1 and 2, and epoch 3 wrote entries 3 and 4. */
 const epochStarts = [
   { epoch: 1, firstSeq: 1 },
   { epoch: 3, firstSeq: 3 },
@@ -16,23 +16,23 @@ const epochStarts = [
 const log = { epochStarts, lastSeq: 4, durable: { syncedEpoch: 3, epochStarts, lastSeq: 4, baseSeq: 0 } };
 
 it.each([
-  ['its beginning', { epoch: 0, seq: 0 }, true],
+  ['the start of the log', { epoch: 0, seq: 0 }, true],
   ['an entry', { epoch: 1, seq: 2 }, true],
-  ['the newest entry', { epoch: 3, seq: 4 }, true],
-  ['an entry that another epoch has written again', { epoch: 2, seq: 3 }, false],
-  ['what it does not have yet', { epoch: 3, seq: 5 }, false],
-])('a watcher goes on from %s', (_where, position, can) => {
+  ['the latest entry', { epoch: 3, seq: 4 }, true],
+  ['an entry overwritten in another epoch', { epoch: 2, seq: 3 }, false],
+  ['a position beyond the end of the log', { epoch: 3, seq: 5 }, false],
+])('decides whether a watcher can resume from %s', (_where, position, can) => {
   expect(reachesBackTo(log, position)).toBe(can);
 });
 
-it('without the rule a watcher would miss what took the place of what it was told', () => {
+it('resumes from an overwritten entry when positions-name-epochs is disabled', () => {
   breakRule('positions-name-epochs');
   expect(reachesBackTo(log, { epoch: 2, seq: 3 })).toBe(true);
 });
 
 afterEach(mendRules);
 
-it('what is asked for afterwards, as by a backup, is told as far as it is committed', () => {
+it('returns only committed entries to historical reads, such as those of a backup', () => {
   const tail = entries(1, 1, 3);
   const epochs = [{ epoch: 1, firstSeq: 1 }];
   const found = { syncedEpoch: 1, epochStarts: epochs, lastSeq: 3, baseSeq: 0, commitSeq: 1, appliedSeq: 0 };

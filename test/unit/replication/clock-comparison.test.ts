@@ -4,7 +4,7 @@ import { ScriptedWorker } from './harness.js';
 
 const { leaseMs, leaseMarginMs } = defaultLimits;
 
-/** A primary with a lease of b, as it is after its machine stood still for so long. */
+/** Suspends the host of a primary that holds a read lease from `b`, and returns its state after resuming. */
 function suspended(forMs: number): { hasLease: boolean; jumps: number } {
   const a = new ScriptedWorker();
   a.serve(2);
@@ -16,19 +16,22 @@ function suspended(forMs: number): { hasLease: boolean; jumps: number } {
   return { hasLease: leaseUntil > a.now, jumps: a.worker.measured.clockJumps };
 }
 
-describe('a machine that stood still', () => {
-  it('has no lease left when that was longer than what is taken off for clocks that drift', () => {
+describe('a primary whose host was suspended', () => {
+  it('drops its read lease when the pause reaches the clock drift margin', () => {
     for (const forMs of [leaseMarginMs, 100, 190, 5_000]) expect(suspended(forMs).hasLease).toBe(false);
     expect(suspended(leaseMarginMs / 4).hasLease).toBe(true);
   });
 
-  it('is told of only when it was long: a clock that is set right little by little is no jump', () => {
+  it('counts a clock jump only for a long pause, not for gradual clock adjustment', () => {
     expect(suspended(leaseMarginMs).jumps).toBe(0);
     expect(suspended(leaseMs).jumps).toBe(1);
   });
 });
 
-/** Whether the lease of b counts for a primary that c sent a request, so long after the one before. */
+/**
+ * Returns whether the read lease from `b` is still valid after two requests from `c`, which are `ownMs` apart
+ * on the primary's clock and `theirMs` apart on the sender's.
+ */
 function hasLeaseAfter(ownMs: number, theirMs: number): boolean {
   const a = new ScriptedWorker();
   a.serve(2);
@@ -40,18 +43,18 @@ function hasLeaseAfter(ownMs: number, theirMs: number): boolean {
   return (a.replica.leader?.peers.get('b')?.leaseUntil ?? 0) > a.now;
 }
 
-describe('a machine whose clocks both stood still', () => {
-  it('has no lease left once another worker speaks, whose clock went on', () => {
+describe('a primary whose monotonic and wall clocks both paused', () => {
+  it('drops its read lease when a message shows that a peer clock advanced further', () => {
     expect(hasLeaseAfter(100, 100 + leaseMs)).toBe(false);
     expect(hasLeaseAfter(100, 100 + leaseMarginMs)).toBe(false);
   });
 
-  it('is not taken for one because a message was late, or clocks differ by a little', () => {
+  it('keeps its read lease when a message is merely delayed or clocks differ slightly', () => {
     expect(hasLeaseAfter(400, 100)).toBe(true);
     expect(hasLeaseAfter(100, 100 + leaseMarginMs / 4)).toBe(true);
   });
 
-  it('takes no lease that was granted for a request of before', () => {
+  it('ignores a read lease granted for a request sent before the pause', () => {
     const a = new ScriptedWorker();
     a.serve(2);
     const theirs = a.appendMessage({ epoch: 1, previousSeq: 0, commitSeq: 0 });
@@ -62,7 +65,7 @@ describe('a machine whose clocks both stood still', () => {
     expect(a.replica.leader?.peers.get('b')?.leaseUntil).toBe(-Infinity);
   });
 
-  it('has no lease of a backup whose stream has ended', () => {
+  it('drops the read lease from a follower that disconnects', () => {
     const a = new ScriptedWorker();
     a.serve(2);
     a.from('b', { ...a.ackMessage(2, 0), leaseMs });

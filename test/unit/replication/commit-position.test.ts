@@ -1,13 +1,13 @@
 import { describe, expect, it } from '@jest/globals';
 import { entry, ScriptedWorker } from './harness.js';
 
-/** A backup with a tail of epoch 1 that was never committed. */
+/** Creates a follower with an uncommitted log tail from epoch 1. */
 function backup(): ScriptedWorker {
   const tail = [entry(1, 1), entry(1, 2), entry(1, 3)];
   return new ScriptedWorker({ lastSeq: 3, tail, commitSeq: 1 });
 }
 
-/** The leader of epoch 2 makes it equal to its own: everything after the first entry is another. */
+/** Reconciles the follower's log with the leader of epoch 2, replacing everything after the first entry. */
 function syncTo(a: ScriptedWorker): void {
   a.from('b', a.appendMessage({ epoch: 2, previousSeq: 3, commitSeq: 3 }));
   a.settle();
@@ -21,8 +21,8 @@ function syncTo(a: ScriptedWorker): void {
   a.from('b', { type: 'sync', partition: 0, ...positions, entries, last: true, epochStarts });
 }
 
-describe('a commit position of the new epoch', () => {
-  it('applies nothing while the sync is on its way to the disk, and all of it afterwards', () => {
+describe('a commit position from a new epoch', () => {
+  it('applies no entries until the log sync is durable, then applies all of them', () => {
     const a = backup();
     a.settle();
     syncTo(a);
@@ -41,7 +41,7 @@ describe('a commit position of the new epoch', () => {
     ]);
   });
 
-  it('says nothing about the log from before, if a full disk refuses the sync', () => {
+  it('does not commit entries of the old log when the sync fails on a full disk', () => {
     const a = backup();
     a.settle();
     syncTo(a);
@@ -55,7 +55,7 @@ describe('a commit position of the new epoch', () => {
   });
 });
 
-it('a primary that had heard of commits which all disks lost waits for new writes all the same', () => {
+it('a primary still waits for a quorum after seeing a commit position that every replica lost', () => {
   const a = backup();
   a.settle();
   a.from('b', a.appendMessage({ epoch: 1, previousSeq: 3, commitSeq: 9 }));
@@ -69,7 +69,7 @@ it('a primary that had heard of commits which all disks lost waits for new write
   expect(outcome).toMatchObject([{ type: 'applied', version: { epoch: 2, seq: 4 } }]);
 });
 
-it('a backup that had heard of them applies no new entry before it is committed', () => {
+it('a follower applies no uncommitted entry after seeing a commit position that every replica lost', () => {
   const a = backup();
   a.from('b', a.appendMessage({ epoch: 1, previousSeq: 3, commitSeq: 9 }));
   a.from('b', a.appendMessage({ epoch: 2, previousSeq: 4, commitSeq: 3 }));

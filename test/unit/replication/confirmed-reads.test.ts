@@ -4,7 +4,7 @@ import { ScriptedWorker } from './harness.js';
 
 const { leaseMs } = defaultLimits;
 
-/** A primary with a lease of b. */
+/** Creates a primary that holds a read lease from `b`. */
 function leased(reads: 'lease' | 'confirmed'): ScriptedWorker {
   const a = new ScriptedWorker({}, {}, { reads });
   a.serve(2);
@@ -12,8 +12,8 @@ function leased(reads: 'lease' | 'confirmed'): ScriptedWorker {
   return a;
 }
 
-describe('a worker that is told to confirm its reads', () => {
-  it('answers when a backup has acknowledged a request that was sent after them', () => {
+describe('a primary in the confirmed read mode', () => {
+  it('responds to reads only after a follower acknowledges a later request', () => {
     const a = leased('confirmed');
     const answers = [a.ask('x'), a.ask('y'), a.ask('z')];
     const before = a.ackMessage(2, 0, a.replica.leader?.round);
@@ -21,14 +21,14 @@ describe('a worker that is told to confirm its reads', () => {
     const requests = a.take('b', 'append');
     a.from('b', { ...before, leaseMs });
     expect(answers.flat()).toEqual([]);
-    // One request confirms them all.
+    // A single request confirms all three reads.
     expect(requests).toHaveLength(1);
     a.from('b', a.ackMessage(2, 0, requests[0]?.round));
     expect(answers.flat().map(({ type }) => type)).toEqual(['missing', 'missing', 'missing']);
     expect(a.worker.measured).toMatchObject({ readsByLease: 0, readsByRound: 3 });
   });
 
-  it('confirms answers that add no entry too', () => {
+  it('also confirms writes that append no log entry', () => {
     const a = leased('confirmed');
     const outcomes = a.remove('never there');
     expect(outcomes).toEqual([]);
@@ -38,8 +38,8 @@ describe('a worker that is told to confirm its reads', () => {
   });
 });
 
-describe('a worker that is told nothing', () => {
-  it('answers by its lease at once', () => {
+describe('a primary in the lease read mode', () => {
+  it('responds to reads immediately under its read lease', () => {
     const a = leased('lease');
     expect(a.ask('x')).toHaveLength(1);
     expect(a.worker.measured).toMatchObject({ readsByLease: 1, readsByRound: 0 });

@@ -12,7 +12,7 @@ function serving(): ScriptedWorker {
   return a;
 }
 
-/** A primary that has committed one key, which its table has yet to take. */
+/** Creates a primary with one key that is committed but not yet applied to the table. */
 function holdingOld(): ScriptedWorker {
   const a = new ScriptedWorker({}, { applyDelayMs: 60_000 });
   a.serve(2);
@@ -33,8 +33,8 @@ function outcomeOf(a: ScriptedWorker, key: string): string | undefined {
   return outcome?.type === 'notApplied' ? outcome.reason : outcome?.type;
 }
 
-describe('a primary with little room on its disk', () => {
-  it('refuses writes while the room is below the reserve, and still promises', () => {
+describe('a primary that is low on disk space', () => {
+  it('rejects writes while free space is below the reserve, but still persists promises', () => {
     const a = serving();
     measure(a, reserve);
     expect(outcomeOf(a, 'before')).toBeUndefined();
@@ -45,7 +45,7 @@ describe('a primary with little room on its disk', () => {
     expect(a.replica.durablePromise).toBe(3);
   });
 
-  it('takes writes again when there is clearly more room than the reserve', () => {
+  it('accepts writes again only when free space is well above the reserve', () => {
     const a = serving();
     measure(a, reserve - 1);
     measure(a, reserve + 1);
@@ -54,7 +54,7 @@ describe('a primary with little room on its disk', () => {
     expect(outcomeOf(a, 'after')).toBeUndefined();
   });
 
-  it('keeps a twentieth of a small disk', () => {
+  it('reserves 5% of a small disk', () => {
     const a = serving();
     const total = gibibyte / 16;
     measure(a, total / 10, { totalBytes: total });
@@ -64,10 +64,10 @@ describe('a primary with little room on its disk', () => {
   });
 });
 
-describe('a primary that takes deletions alone', () => {
+describe('a primary in delete-only mode', () => {
   const little = 0.75 * reserve;
 
-  it('takes deletions, which make room, and nothing else', () => {
+  it('accepts only deletes, until free space falls further', () => {
     const a = holdingOld();
     measure(a, little);
     expect(outcomeOf(a, 'new')).toBe('full');
@@ -79,7 +79,7 @@ describe('a primary that takes deletions alone', () => {
     expect(a.remove('another')).toMatchObject([{ type: 'notApplied', reason: 'full' }]);
   });
 
-  it('takes new keys again when deletions have emptied enough pages of the table', () => {
+  it('accepts new keys again when deletes have freed enough table pages', () => {
     const a = serving();
     measure(a, little);
     measure(a, little, { emptyInTableBytes: reserve / 2, emptyInLogBytes: reserve });
@@ -88,7 +88,7 @@ describe('a primary that takes deletions alone', () => {
     expect(outcomeOf(a, 'after')).toBeUndefined();
   });
 
-  it('counts what is empty inside the files, each for itself', () => {
+  it('counts free pages in the log file and the table file separately', () => {
     const a = holdingOld();
     const freeBytes = 0.4 * reserve;
     measure(a, freeBytes);
@@ -103,7 +103,7 @@ describe('a primary that takes deletions alone', () => {
     expect(outcomeOf(a, 'new')).toBeUndefined();
   });
 
-  it('takes new keys again where the table had grown until just the reserve was left', () => {
+  it('accepts new keys again after the table had grown up to the reserve', () => {
     const a = holdingOld();
     measure(a, reserve - 1);
     expect(outcomeOf(a, 'new')).toBe('full');
@@ -111,13 +111,13 @@ describe('a primary that takes deletions alone', () => {
     expect(outcomeOf(a, 'new')).toBeUndefined();
   });
 
-  it('leaves some of the disk itself alone, however much is empty inside the files', () => {
+  it('requires some free disk space regardless of free pages inside the files', () => {
     const a = holdingOld();
     measure(a, 0.2 * reserve, { emptyInLogBytes: 9 * reserve, emptyInTableBytes: 9 * reserve });
     expect(a.remove('old')).toMatchObject([{ type: 'notApplied', reason: 'full' }]);
   });
 
-  it('counts what the table has yet to take', () => {
+  it('counts entries that are not yet applied as used space', () => {
     const a = new ScriptedWorker({}, { applyDelayMs: 60_000 });
     a.serve(2);
     for (let index = 0; index < 100; index += 1) a.write(`key ${index}`);
@@ -126,14 +126,14 @@ describe('a primary that takes deletions alone', () => {
   });
 });
 
-describe('deletions while new keys are refused', () => {
+describe('deletes while new keys are rejected', () => {
   const deletionOf = (a: ScriptedWorker) => {
     const outcomes = a.remove('old');
     a.settle();
     return outcomes;
   };
 
-  it('go to those disks that have little room too, and to no other before', () => {
+  it('are replicated to followers that are low on space, which were skipped before', () => {
     const a = holdingOld();
     a.sent.length = 0;
     a.from('b', { type: 'disk', full: true });
@@ -146,7 +146,7 @@ describe('deletions while new keys are refused', () => {
     expect([entriesTo('b'), entriesTo('c')]).toEqual([2, 1]);
   });
 
-  it('go to a disk with little room when another one is away', () => {
+  it('are replicated to a follower that is low on space when the other is down', () => {
     const a = holdingOld();
     a.from('b', { type: 'disk', full: true });
     a.worker.peerDisconnected('c');
@@ -156,7 +156,7 @@ describe('deletions while new keys are refused', () => {
     expect(a.take('b', 'append').flatMap(({ entries }) => entries)).toHaveLength(1);
   });
 
-  it('are refused as well once too few disks have taken one', () => {
+  it('are rejected while too few followers have accepted the previous delete', () => {
     const a = holdingOld();
     for (const peer of ['b', 'c']) a.from(peer, { type: 'disk', full: true });
     expect(deletionOf(a)).toEqual([]);
@@ -167,7 +167,7 @@ describe('deletions while new keys are refused', () => {
     expect(deletionOf(a)).toEqual([]);
   });
 
-  it('are not refused for what a disk refused to take twice', () => {
+  it('are accepted when followers rejected only entries that they already have', () => {
     const a = holdingOld();
     const refusal = { type: 'refusal', partition: 0, epoch: 2, promisedEpoch: 2, round: 0 } as const;
     for (const peer of ['b', 'c']) {
@@ -177,8 +177,8 @@ describe('deletions while new keys are refused', () => {
   });
 });
 
-describe('the log', () => {
-  /** Whether it is cut while one backup is away. */
+describe('log compaction', () => {
+  /** Returns whether the log is compacted while one follower is down. */
   function isCut(space: Partial<DiskSpace> & { freeBytes: number }): boolean {
     const a = new ScriptedWorker();
     a.serve(2);
@@ -194,7 +194,7 @@ describe('the log', () => {
     return a.waiting().includes('trim');
   }
 
-  it('is kept for a worker that is away, unless it takes much of the disk or there is no room', () => {
+  it('retains entries for a follower that is down, unless the log is large or the disk is full', () => {
     const freeBytes = gibibyte;
     const totalBytes = 8 * gibibyte;
     expect(isCut({ freeBytes, totalBytes, keptInLogBytes: 0.9 * gibibyte })).toBe(false);
@@ -203,8 +203,8 @@ describe('the log', () => {
   });
 });
 
-describe('writes that come fast', () => {
-  it('do not use the reserve up between two measurements', () => {
+describe('a burst of writes', () => {
+  it('cannot exhaust the reserve between two disk measurements', () => {
     const a = serving();
     measure(a, reserve + 300);
     const outcomes = ['one', 'two', 'three', 'four'].map((key) => outcomeOf(a, key));
@@ -215,8 +215,8 @@ describe('writes that come fast', () => {
   });
 });
 
-describe('a primary whose backups have no room', () => {
-  it('refuses writes that no quorum of disks could hold', () => {
+describe('a primary whose followers have full disks', () => {
+  it('rejects writes that no quorum could store', () => {
     const a = serving();
     a.from('b', { type: 'disk', full: true });
     expect(outcomeOf(a, 'b is full')).toBeUndefined();
@@ -226,7 +226,7 @@ describe('a primary whose backups have no room', () => {
     expect(outcomeOf(a, 'b has room')).toBeUndefined();
   });
 
-  it('takes a peer that connects anew to have room, until it says otherwise', () => {
+  it('assumes that a reconnected peer has free space until it reports otherwise', () => {
     const a = serving();
     for (const peer of ['b', 'c']) a.from(peer, { type: 'disk', full: true });
     a.worker.peerConnected({ id: 'b', storeId: 'store-b', bootCount: 2, runId: 'second' });
@@ -234,8 +234,8 @@ describe('a primary whose backups have no room', () => {
   });
 });
 
-describe('a message about a full disk', () => {
-  it('is believed for five seconds: the one that takes it back may be lost', () => {
+describe('a disk-full message', () => {
+  it('expires after five seconds, because the message that clears it may be lost', () => {
     const a = serving();
     for (const peer of ['b', 'c']) a.from(peer, { type: 'disk', full: true });
     expect(outcomeOf(a, 'at once')).toBe('full');
@@ -245,7 +245,7 @@ describe('a message about a full disk', () => {
     expect(outcomeOf(a, 'over')).toBeUndefined();
   });
 
-  it('is repeated every second while there is no room', () => {
+  it('is resent every second while the disk is full', () => {
     const a = new ScriptedWorker();
     measure(a, 0);
     a.take('b', 'disk');
@@ -258,7 +258,7 @@ describe('a message about a full disk', () => {
   });
 });
 
-describe('a primary one of whose backups takes nothing', () => {
+describe('a primary with a follower that rejects entries', () => {
   const refusal = { type: 'refusal', partition: 0, epoch: 2, promisedEpoch: 2 } as const;
   const busy = (lastSeq: number) => ({ ...refusal, round: 0, reason: 'busy' as const, lastSeq });
   const entriesTo = (a: ScriptedWorker, peer: string) =>
@@ -269,7 +269,7 @@ describe('a primary one of whose backups takes nothing', () => {
     a.settle();
   }
 
-  it('sends it empty appends, which follow what it has, until the next beat', () => {
+  it('pauses replication to it, then resends from its last entry at the next heartbeat', () => {
     const a = serving();
     write(a, 1);
     const [{ previousSeq, round } = { previousSeq: NaN, round: NaN }] = entriesTo(a, 'b');
@@ -287,7 +287,7 @@ describe('a primary one of whose backups takes nothing', () => {
     expect(more).toEqual([]);
   });
 
-  it('sends it little, until it takes that', () => {
+  it('sends it a small probe batch, and the rest once that is acknowledged', () => {
     const a = serving();
     write(a, 1_000);
     const [{ previousSeq, round } = { previousSeq: NaN, round: NaN }] = entriesTo(a, 'b');
@@ -302,7 +302,7 @@ describe('a primary one of whose backups takes nothing', () => {
     expect(entriesTo(a, 'b').flatMap(({ entries }) => entries)).toHaveLength(1_000 - tried);
   });
 
-  it('sends it nothing while it says that its disk is full, and all of it afterwards', () => {
+  it('sends it no entries while it reports a full disk, and all of them afterwards', () => {
     const a = serving();
     a.from('b', { type: 'disk', full: true });
     write(a, 3);
@@ -316,7 +316,7 @@ describe('a primary one of whose backups takes nothing', () => {
   });
 });
 
-describe('a backup whose disk alone ran out of room', () => {
+describe('a follower that is the only replica with a full disk', () => {
   function offersTo(a: ScriptedWorker, passMs: number): number {
     let offers = 0;
     for (let passed = 0; passed < passMs; passed += 1_000) {
@@ -329,7 +329,7 @@ describe('a backup whose disk alone ran out of room', () => {
     return offers;
   }
 
-  it('is offered the partition anew once it has been behind for long', () => {
+  it('is offered a snapshot transfer after lagging for a long time', () => {
     const a = serving();
     a.from('b', { type: 'disk', full: true });
     a.write('key');
@@ -342,8 +342,8 @@ describe('a backup whose disk alone ran out of room', () => {
   });
 });
 
-describe('a write that the disks with room do not acknowledge', () => {
-  it('goes to those with little room too, after a moment', () => {
+describe('a write that the followers with free space do not acknowledge', () => {
+  it('is also sent to followers that are low on space after a short delay', () => {
     const a = serving();
     a.from('b', { type: 'disk', full: true });
     expect(outcomeOf(a, 'key')).toBeUndefined();
@@ -354,8 +354,8 @@ describe('a write that the disks with room do not acknowledge', () => {
   });
 });
 
-describe('a backup without room on its disk', () => {
-  it('takes no entries, grants leases, and tells its peers', () => {
+describe('a follower with a full disk', () => {
+  it('rejects entries, still grants read leases, and notifies its peers', () => {
     const a = new ScriptedWorker();
     measure(a, 0);
     for (const peer of ['b', 'c']) expect(a.take(peer, 'disk')).toEqual([{ type: 'disk', full: true }]);
@@ -372,7 +372,7 @@ describe('a backup without room on its disk', () => {
     expect(a.take('b', 'ack')).toMatchObject([{ durableSeq: 1 }]);
   });
 
-  it('tells a peer that connects later', () => {
+  it('notifies a peer that connects later', () => {
     const a = new ScriptedWorker();
     measure(a, 0);
     a.sent.length = 0;
@@ -380,7 +380,7 @@ describe('a backup without room on its disk', () => {
     expect(a.take('b', 'disk')).toEqual([{ type: 'disk', full: true }]);
   });
 
-  it('takes what it is sent while there is a little', () => {
+  it('accepts entries while part of the reserve is free', () => {
     const a = new ScriptedWorker();
     measure(a, 0.75 * reserve);
     expect(a.take('b', 'disk')).toEqual([{ type: 'disk', full: true }]);

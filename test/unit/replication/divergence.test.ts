@@ -1,12 +1,12 @@
 /**
- * Where two logs part: at the end that the newest epoch they share has in either of them, whichever comes
+ * Tests where two logs diverge: at the end of their latest common epoch, in whichever log that epoch ends
  * first.
  */
 import { afterEach, expect, it } from '@jest/globals';
 import { divergence } from '../../../core/replication/primary/divergence.js';
 import { breakRule, mendRules } from '../../../core/rules.js';
 
-/** Each epoch with its first position. */
+/** Builds a log summary from a map of each epoch to its first sequence number. */
 function log(epochs: Record<number, number>, lastSeq: number) {
   const epochStarts = Object.entries(epochs).map(([epoch, firstSeq]) => ({ epoch: Number(epoch), firstSeq }));
   return { epochStarts, lastSeq };
@@ -15,16 +15,16 @@ function log(epochs: Record<number, number>, lastSeq: number) {
 const leader = log({ 1: 1, 3: 5 }, 8);
 
 it.each([
-  ['the receiver has entries of another epoch behind the shared one', log({ 1: 1, 2: 3 }, 6), 2],
+  ['the receiver has entries of another epoch after the common one', log({ 1: 1, 2: 3 }, 6), 2],
   ['the receiver is shorter', log({ 1: 1 }, 3), 3],
-  ['the receiver went on in the shared epoch', log({ 1: 1 }, 7), 4],
-  ['they are the same', leader, 8],
-  ['they share nothing', log({ 2: 1 }, 4), null],
-])('%s', (_what, receiver, shared) => {
+  ['the receiver has more entries in the common epoch', log({ 1: 1 }, 7), 4],
+  ['the logs are identical', leader, 8],
+  ['the logs have no common epoch', log({ 2: 1 }, 4), null],
+])('finds the divergence point when %s', (_what, receiver, shared) => {
   expect(divergence(leader, receiver)).toBe(shared);
 });
 
-it('without the rule entries that the leader never had would stay', () => {
+it('keeps entries that the leader never had when divergence-two-sided is disabled', () => {
   breakRule('divergence-two-sided');
   expect(divergence(leader, log({ 1: 1, 2: 3 }, 6))).toBe(4);
 });

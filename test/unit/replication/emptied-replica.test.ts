@@ -1,13 +1,13 @@
 /**
- * A replica whose log was found damaged at the start: emptied, silent, and its rows kept until a copy
- * replaces them.
+ * Tests a replica whose log was found corrupt at startup. Its log is cleared and it does not vote, but its
+ * rows are retained until a snapshot transfer replaces them.
  */
 import { expect, it } from '@jest/globals';
 import { ScriptedWorker } from './harness.js';
 
 const emptied = { syncedEpoch: 0, epochStarts: [], lostLog: true };
 
-it('asks its leader for a copy, since its table has rows that no log leads to', () => {
+it('requests a snapshot transfer, because its table has rows that its log does not cover', () => {
   const a = new ScriptedWorker(emptied);
   a.from('b', a.appendMessage({ epoch: 2, previousSeq: 3, commitSeq: 3 }));
   a.settle();
@@ -15,8 +15,8 @@ it('asks its leader for a copy, since its table has rows that no log leads to', 
 });
 
 it.each([
-  ['keeps its rows, without a vote, when its leader has lost some of them', 4, 0],
-  ['is filled by one that has them all', 3, 2],
+  ['keeps its rows and does not vote when the leader has lost some of them', 4, 0],
+  ['is rebuilt by a leader that has all of its rows', 3, 2],
 ])('%s', (_what, leftSeq, syncedEpoch) => {
   const a = new ScriptedWorker({ ...emptied, leftSeq });
   a.from('b', a.appendMessage({ epoch: 2, previousSeq: 3, commitSeq: 3 }));
@@ -32,7 +32,7 @@ it.each([
   expect(a.replica).toMatchObject({ log: { syncedEpoch }, lostLog: syncedEpoch === 0 });
 });
 
-it('is deleted only when the controller orders it', () => {
+it('is deleted only on a command from the controller', () => {
   const a = new ScriptedWorker(emptied);
   a.worker.controllerConnected('controller', 'controller');
   a.publish({

@@ -1,4 +1,4 @@
-/** What a store holds of a partition before anything was written. */
+/** Fixture: the recovered state of a replica that has never been written to. */
 import type { RecoveredReplica } from '../../../core/protocol/log-command.js';
 
 export function emptyReplica(): RecoveredReplica {

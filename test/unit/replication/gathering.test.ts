@@ -1,4 +1,4 @@
-/** When what is committed goes to the table, and how memory lets go of it. */
+/** Tests when committed entries are applied to the table, and how they are then released from memory. */
 import { describe, expect, it } from '@jest/globals';
 import { defaultLimits } from '../../../core/limits.js';
 import type { UnappliedEntry } from '../../../core/replication/state/leader.js';
@@ -8,7 +8,7 @@ const epoch = 2;
 const { tickMs } = defaultLimits;
 const patient = { applyDelayMs: 60_000 };
 
-/** A primary that has committed so many writes; the table has not been asked to apply any. */
+/** Creates a primary with `writes` committed entries, none of which has been submitted to the table. */
 function committed(
   writes: number,
   limits: Partial<typeof defaultLimits>,
@@ -22,8 +22,8 @@ function committed(
   return a;
 }
 
-describe('what is committed', () => {
-  it('is gathered for as long as it may wait', () => {
+describe('committed entries', () => {
+  it('are batched for up to the apply delay', () => {
     const a = committed(1, { applyDelayMs: 2_000 });
     a.pass(2_000 - tickMs);
     expect(a.applied).toHaveLength(0);
@@ -31,10 +31,10 @@ describe('what is committed', () => {
     expect(a.applied).toHaveLength(1);
   });
 
-  it('is gathered for less where the worker’s turn comes before, by its wall clock', () => {
+  it('are applied earlier when the wall-clock slot of the worker comes first', () => {
     const a = new ScriptedWorker({}, { applyDelayMs: 2_000 });
     a.serve(epoch);
-    // The clock began with a turn.
+    // The clock started at the beginning of one of this worker's apply slots.
     a.pass(500);
     a.write('key');
     a.settle();
@@ -45,7 +45,7 @@ describe('what is committed', () => {
     expect(a.applied).toHaveLength(1);
   });
 
-  it('goes to the table at once when it is many entries', () => {
+  it('are applied immediately when there are many of them', () => {
     const few = committed(9, { ...patient, applyLagEntriesMax: 60 });
     few.pass(1_000);
     expect(few.applied).toHaveLength(0);
@@ -54,14 +54,14 @@ describe('what is committed', () => {
     expect(many.applied).toHaveLength(10);
   });
 
-  it('goes to the table at once when it is many bytes, long before any more are refused', () => {
+  it('are applied immediately when they are large, well before writes are rejected', () => {
     const a = committed(20, { ...patient, applyLagBytesMax: 4_000 });
     a.pass(tickMs);
     expect(a.applied).toHaveLength(20);
     expect(a.write('another')).toEqual([]);
   });
 
-  it('does not wait for the delay while a batch as large as that is left', () => {
+  it('skip the apply delay while another large batch is pending', () => {
     const a = committed(10, { ...patient, applyLagEntriesMax: 60 });
     a.pass(tickMs);
     for (let number = 11; number <= 25; number += 1) a.write(String(number));
@@ -77,8 +77,8 @@ describe('what is committed', () => {
   });
 });
 
-describe('on a disk that is nearly full', () => {
-  it('small transactions of the table follow each other without a wait', () => {
+describe('applying entries on a nearly full disk', () => {
+  it('uses small table transactions with no delay between them', () => {
     const a = committed(1_000, { applyDelayMs: 2_000 });
     a.diskMeasured({ freeBytes: 10_000_000, totalBytes: 100_000_000 });
     a.pass(2_000);
@@ -87,7 +87,7 @@ describe('on a disk that is nearly full', () => {
     expect(a.transactions.length).toBeGreaterThan(2);
   });
 
-  it('a transaction that finds no room is tried again, half as large each time', () => {
+  it('retries a transaction that runs out of space, halving its size each time', () => {
     const a = committed(1_000, { applyDelayMs: 2_000 });
     a.tableRoom = 100;
     for (let passed = 0; passed < 6_000; passed += tickMs) {
@@ -99,15 +99,15 @@ describe('on a disk that is nearly full', () => {
   });
 });
 
-describe('memory', () => {
-  /** Ten entries a step. */
+describe('releasing applied entries from memory', () => {
+  /** Limits under which ten entries are released per step. */
   const inSteps = { applyLagEntriesMax: 1_200, applyDelayMs: 1 };
 
   function unappliedCount(a: ScriptedWorker): number {
     return a.replica.leader?.unapplied.size ?? 0;
   }
 
-  it('lets go of what was applied some at a time, one step for each turn of the event loop', () => {
+  it('proceeds in steps, one per event loop iteration', () => {
     const a = committed(25, inSteps);
     a.pass(tickMs);
     expect(a.replica.log.appliedSeq).toBe(0);
@@ -124,7 +124,7 @@ describe('memory', () => {
     ]);
   });
 
-  it('is not at rest, and asks for no checkpoint, before it has let go of all', () => {
+  it('completes before the worker becomes idle or requests a checkpoint', () => {
     const a = committed(25, inSteps);
     a.pass(tickMs);
     a.endTick();
@@ -137,7 +137,7 @@ describe('memory', () => {
     expect(a.checkpoints).toHaveLength(1);
   });
 
-  it('keeps of a key that is written all the time only what the table does not show', () => {
+  it('retains only the unapplied versions of a frequently written key', () => {
     const a = committed(30, inSteps, () => 'counter');
     for (let number = 31; number <= 50; number += 1) a.write('counter');
     a.settle();

@@ -1,8 +1,8 @@
 import { describe, expect, it } from '@jest/globals';
 import { ScriptedWorker } from './harness.js';
 
-describe('what a primary hands out', () => {
-  it('is in its own log first, also when an acknowledgement comes between a write and the end of the tick', () => {
+describe('an entry that a primary replicates', () => {
+  it('is in the local log first, even if an acknowledgement arrives before the tick ends', () => {
     const a = new ScriptedWorker();
     a.serve(2);
     const first = a.write('first');
@@ -11,16 +11,17 @@ describe('what a primary hands out', () => {
     const second = a.write('second');
     a.from('b', a.ackMessage(2, 1, 5));
     expect(a.take('b', 'append').flatMap(({ entries }) => entries)).toHaveLength(0);
-    // Fenced before the tick ends: the second write was handed to nobody, and that may be said.
+    // Fenced before the tick ends: the second write was never replicated, so it is safe to report it as not
+    // applied.
     a.from('c', a.appendMessage({ epoch: 3, previousSeq: 1, commitSeq: 0 }));
     a.endTick();
     expect(second).toMatchObject([{ type: 'notApplied' }]);
     expect(a.take('b', 'append').flatMap(({ entries }) => entries)).toHaveLength(0);
-    // The first one was: only a configuration in the ring can tell.
+    // The first write was replicated, so only a new ring configuration can decide its outcome.
     expect(first).toEqual([]);
   });
 
-  it('goes out at the end of the tick and is answered when a majority holds it', () => {
+  it('is sent at the end of the tick and acknowledged once a quorum has it', () => {
     const a = new ScriptedWorker();
     a.serve(2);
     const outcome = a.write('key');

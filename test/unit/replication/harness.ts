@@ -1,6 +1,7 @@
 /**
- * One worker whose disk, peers and controller are played by the test: commands of the log wait until the test
- * answers them, what it sends is looked at as it is, and time stands still until the test moves it.
+ * Test harness for a single worker whose disk, peers and controller are scripted by the test. Log commands
+ * stay pending until the test completes them, sent messages are recorded unencoded, and time advances only
+ * when the test advances it.
  */
 import type { ConfigurationKind } from '../../../core/protocol/configuration-kind.js';
 import { assert } from '../../../core/assert.js';
@@ -31,7 +32,7 @@ import { memberAt, voters } from './sample-members.js';
 
 export { entry, put, voters };
 
-/** What is committed is applied in the next tick. */
+/** Default limits for tests: committed entries are applied on the next tick. */
 const usualLimits: Limits = { ...defaultLimits, applyDelayMs: 1 };
 
 const text = new TextEncoder();
@@ -45,26 +46,29 @@ export interface AppendOptions {
 }
 
 export interface ScriptedOptions {
-  /** A controller has given its store the vote. */
+  /** Whether a controller has already validated the local store, making it eligible to vote. */
   isCompared?: boolean;
   reads?: ReadRight;
   access?: AccessKeeper;
 }
 
+/** Worker `a` with one replica of partition 0, connected to the scripted peers `b` and `c`. */
 export class ScriptedWorker {
   now = 10_000;
-  /** For so long the machine stood still, and its monotonic clock with it. */
+  /**
+   * Time the host spent suspended, in milliseconds. It advances the wall clock but not the monotonic clock.
+   */
   suspendedMs = 0;
   readonly worker: Worker;
   readonly sent: { to: WorkerId; message: PeerMessage }[] = [];
   readonly applied: Entry[] = [];
-  /** Bytes that wait to be sent to a peer. */
+  /** Number of bytes queued for sending, by peer. */
   readonly queued: Record<WorkerId, number> = {};
-  /** The table takes no transaction with more entries. */
+  /** Maximum number of entries per table transaction. Larger transactions fail with `full`. */
   tableRoom = Infinity;
-  /** Entries of each transaction that the table was asked for. */
+  /** Number of entries in each transaction submitted to the table. */
   readonly transactions: number[] = [];
-  /** Times that the table was asked for a key. */
+  /** Number of key lookups in the table. */
   lookups = 0;
   private readonly rows = new Map<string, Row>();
   private readonly replies = new Map<string, RememberedReply>();
@@ -73,7 +77,7 @@ export class ScriptedWorker {
   readonly deletedAside: number[] = [];
   readonly storeReports: WorkerReportOf<'store'>[] = [];
   readonly fenced: WorkerReportOf<'fenced'>[] = [];
-  /** Versions of the document of who may do what, as controllers are told. */
+  /** Access policy versions reported to controllers. */
   readonly toldAccess: number[] = [];
   readonly rejectedConfiguration: ConfigurationKind[] = [];
   readonly configurationReports: ConfigurationKind[][] = [];
@@ -151,7 +155,7 @@ export class ScriptedWorker {
     this.settle();
   }
 
-  /** By the controller. */
+  /** Delivers the controller's `compared` message. `doubt` is the reason to suspect a stale disk, if any. */
   compared(doubt: string, losses: ControlRequestOf<'compared'>['losses'] = []): void {
     const run = { storeId: 'store-a', runId: 'run' };
     this.worker.controllerRequest('c', {
@@ -231,22 +235,22 @@ export class ScriptedWorker {
     return replica;
   }
 
-  /** Kinds of the commands that the log has not answered, in order. */
+  /** Returns the types of the pending log commands, in order. */
   waiting(): LogCommand['type'][] {
     return this.log.flatMap(({ commands }) => commands.map(({ type }) => type));
   }
 
-  /** The log answers everything that it was handed so far. */
+  /** Completes all pending log commands with `status`. */
   answerLog(status: 'done' | 'full' | 'locked' = 'done'): void {
     for (const { commands, done } of this.log.splice(0)) done(commands.map(() => ({ status })));
   }
 
-  /** Ends the tick of the event loop. */
+  /** Runs the callbacks deferred to the end of the event loop iteration. */
   endTick(): void {
     for (const run of this.deferred.splice(0)) run();
   }
 
-  /** Until nothing waits any more. */
+  /** Completes log commands and runs deferred callbacks for enough rounds to drain both. */
   settle(): void {
     for (let round = 0; round < 20; round += 1) {
       this.answerLog();
@@ -261,7 +265,7 @@ export class ScriptedWorker {
     }
   }
 
-  /** What was sent to a peer of one kind since the last call. */
+  /** Removes and returns the messages of one type that were sent to a peer. */
   take<T extends PeerMessage['type']>(to: WorkerId, type: T): PeerMessageOf<T>[] {
     const found: PeerMessageOf<T>[] = [];
     for (let index = this.sent.length - 1; index >= 0; index -= 1) {
@@ -283,13 +287,13 @@ export class ScriptedWorker {
     return { type: 'ack', partition: 0, epoch, round, sentAt: this.now, leaseMs: 0, durableSeq };
   }
 
-  /** Its log, as a peer tells the leader of `epoch`. */
+  /** Builds the message in which a peer reports its log state to the leader of `epoch`. */
   reportMessage(epoch: number, log: Partial<PeerMessageOf<'report'>>): PeerMessageOf<'report'> {
     const positions = { syncedEpoch: 0, epochStarts: [], baseSeq: 0, lastSeq: 0, appliedSeq: 0 };
     return { type: 'report', partition: 0, epoch, ...positions, wantsCopy: false, staged: null, ...log };
   }
 
-  /** On a disk of a terabyte with nothing empty inside the files, unless said otherwise. */
+  /** Reports a disk measurement. Defaults to a 1 TB disk with no free pages inside the files. */
   diskMeasured(space: Partial<DiskSpace> & { freeBytes: number }): void {
     const inFiles = { emptyInTableBytes: 0, emptyInLogBytes: 0, keptInLogBytes: 0, putAside: [] };
     this.worker.diskMeasured({ totalBytes: 1e12, ...inFiles, ...space });
@@ -312,7 +316,7 @@ export class ScriptedWorker {
     return outcomes;
   }
 
-  /** Outcomes of a linearizable read. */
+  /** Starts a linearizable read and returns the array that receives its outcome. */
   ask(key: string): ReadOutcome[] {
     const outcomes: ReadOutcome[] = [];
     const operation = { key: text.encode(key), consistency: 'linearizable', atLeast: null } as const;
@@ -320,7 +324,7 @@ export class ScriptedWorker {
     return outcomes;
   }
 
-  /** The same of one that a backup confirms. */
+  /** Like `ask`, but also has follower `b` confirm the read. */
   read(key: string): ReadOutcome[] {
     const outcomes = this.ask(key);
     this.endTick();
@@ -330,7 +334,7 @@ export class ScriptedWorker {
     return outcomes;
   }
 
-  /** Outcomes of a read that any replica answers from what it holds. */
+  /** Starts a read that any replica can serve locally and returns the array that receives its outcome. */
   readHere(key: string, atLeast: Version | null = null): ReadOutcome[] {
     const outcomes: ReadOutcome[] = [];
     const consistency = atLeast === null ? 'eventual' : 'linearizable';
@@ -340,7 +344,7 @@ export class ScriptedWorker {
     return outcomes;
   }
 
-  /** Makes it the primary of `epoch`, with both backups level. */
+  /** Makes the worker the primary of `epoch`, with both followers in sync. */
   serve(epoch: number): void {
     this.lead(epoch);
     this.publish({ epoch });
@@ -348,7 +352,9 @@ export class ScriptedWorker {
     this.sent.length = 0;
   }
 
-  /** An attempt that both backups have joined, and that no ring names yet. */
+  /**
+   * Makes the worker the leader of `epoch`, acknowledged by both followers but not yet confirmed by the ring.
+   */
   lead(epoch: number): void {
     this.fence(epoch);
     const { syncedEpoch, lastSeq } = this.replica.log.durable;

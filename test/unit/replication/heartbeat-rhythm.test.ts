@@ -1,14 +1,17 @@
-/** Heartbeats come in step, however late the ticks are and whatever was told between them. */
+/** Checks that heartbeats keep a fixed schedule despite late ticks and unscheduled reports. */
 import { describe, expect, it } from '@jest/globals';
 import { defaultLimits } from '../../../core/limits.js';
 import { formatRunId } from '../../../core/protocol/run-id.js';
 import { ScriptedWorker } from './harness.js';
 
 const { heartbeatMs } = defaultLimits;
-/** How often a worker at rest ticks. */
+/** Tick interval of an idle worker, in milliseconds. */
 const restMs = 250;
 
-/** Ticks of a worker at rest, each so late; the pauses between the heartbeats of the last ten seconds. */
+/**
+ * Ticks an idle worker, delaying each tick by `latenessOf`, and returns the intervals between the heartbeats
+ * of the last ten seconds.
+ */
 function pauses(
   latenessOf: (tick: number) => number,
   between: (a: ScriptedWorker, tick: number) => void,
@@ -25,8 +28,8 @@ function pauses(
   return last.slice(1).map((at, index) => at - (last[index] ?? 0));
 }
 
-describe('heartbeats of a worker at rest', () => {
-  it('are not left out because the one before was late', () => {
+describe('heartbeats of an idle worker', () => {
+  it('are not skipped when the previous one was late', () => {
     const found = pauses(
       (tick) => [0, 60, -1, 30][tick % 4] ?? 0,
       () => undefined,
@@ -36,7 +39,7 @@ describe('heartbeats of a worker at rest', () => {
     expect(found.length).toBeLessThanOrEqual(20);
   });
 
-  it('are not put off by those out of turn', () => {
+  it('are not postponed by unscheduled heartbeats', () => {
     const found = pauses(
       () => 0,
       (a, tick) => {
@@ -49,7 +52,7 @@ describe('heartbeats of a worker at rest', () => {
     expect(Math.max(...found)).toBeLessThanOrEqual(heartbeatMs);
   });
 
-  it('tell of the store again when everything is asked for: the first word may have been lost', () => {
+  it('resend the local store report on reportAll, because the first may have been lost', () => {
     const a = new ScriptedWorker();
     a.worker.controllerConnected('controller', formatRunId('run', '', []));
     a.pass(4 * heartbeatMs);
@@ -62,7 +65,7 @@ describe('heartbeats of a worker at rest', () => {
     expect(told()).toBe(before + 1);
   });
 
-  it('come with the next tick when a peer has gone or come, and the room on the disk', () => {
+  it('are sent on the next tick when peer connectivity or the disk-full state changes', () => {
     const a = new ScriptedWorker();
     a.worker.controllerConnected('controller', 'run');
     a.pass(4 * heartbeatMs);
@@ -72,7 +75,7 @@ describe('heartbeats of a worker at rest', () => {
       () => a.diskMeasured({ freeBytes: 0 }),
       () => a.diskMeasured({ freeBytes: 1e12 }),
     ]) {
-      // Right after one that was due, so that this one is not.
+      // Wait for a scheduled heartbeat, so that the next one cannot be a scheduled one.
       for (a.heartbeats.length = 0; a.heartbeats.length === 0;) a.pass(defaultLimits.tickMs);
       a.heartbeats.length = 0;
       change();

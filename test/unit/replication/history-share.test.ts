@@ -2,7 +2,7 @@ import { expect, it } from '@jest/globals';
 import fc from 'fast-check';
 import { historyShare } from '../../../core/replication/state/history-share.js';
 
-it('what small logs leave of the room is for the large ones, and together they fit', () => {
+it('gives large logs the history budget that small logs leave unused, without exceeding the total', () => {
   expect(historyShare([10, 20, 30], 60)).toBe(Infinity);
   expect(historyShare([0, 0, 0, 1_000], 100)).toBe(100);
   expect(historyShare([500, 10, 1_000], 100)).toBe(45);

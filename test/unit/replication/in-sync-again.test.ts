@@ -13,8 +13,8 @@ function written(count: number): ScriptedWorker {
   return a;
 }
 
-describe('a backup that lost what it had acknowledged in the epoch', () => {
-  it('is synced again only when it holds as much, and counts for nothing until then', () => {
+describe('a follower that lost entries it acknowledged in the current epoch', () => {
+  it('does not count toward the quorum until it has recovered those entries', () => {
     const a = written(3);
     a.from('b', a.reportMessage(2, {}));
     a.settle();
@@ -26,7 +26,7 @@ describe('a backup that lost what it had acknowledged in the epoch', () => {
     expect(progress).toMatchObject({ synced: true, matchSeq: 3, state: 'inSync' });
   });
 
-  it('is not taken for a disk that forgot when it asks for what follows', () => {
+  it('is not suspected of data loss when it then requests subsequent entries', () => {
     const a = written(3);
     a.from('b', a.reportMessage(2, {}), a.ackMessage(2, 3));
     const refusal = { type: 'refusal', partition: 0, epoch: 2, promisedEpoch: 2 } as const;
@@ -36,7 +36,7 @@ describe('a backup that lost what it had acknowledged in the epoch', () => {
   });
 });
 
-describe('a follower that refuses entries because it holds less than it acknowledged', () => {
+describe('a follower that rejects entries because it has fewer than it acknowledged', () => {
   const refusal = {
     type: 'refusal',
     partition: 0,
@@ -47,7 +47,7 @@ describe('a follower that refuses entries because it holds less than it acknowle
     lastSeq: 1,
   } as const;
 
-  it('is told that its disk lost entries if it is a voter', () => {
+  it('is notified that its disk lost entries if it is a voter', () => {
     const a = written(3);
     a.from('b', refusal);
     expect(a.take('b', 'lostEntries')).toHaveLength(1);
@@ -69,7 +69,7 @@ describe('a follower that refuses entries because it holds less than it acknowle
   });
 });
 
-/** A primary that has told a controller of itself. */
+/** Creates a primary that has already sent its initial report to a controller. */
 function reporting(): ScriptedWorker {
   const a = new ScriptedWorker();
   a.serve(2);
@@ -79,7 +79,7 @@ function reporting(): ScriptedWorker {
   return a;
 }
 
-/** What heartbeats said of b since the last call: whether it is in sync. */
+/** Returns the in-sync states that heartbeats reported for `b` since the last call. */
 function told(a: ScriptedWorker): boolean[] {
   const replicas = a.heartbeats.splice(0).flatMap(({ report }) => report.replicas);
   return replicas.flatMap(({ followers }) =>
@@ -95,8 +95,8 @@ function leaveBehind(a: ScriptedWorker): void {
   }
 }
 
-describe('reports to the controller', () => {
-  it('tell of a backup that falls far behind without a word, and when it comes close again, once each', () => {
+describe('heartbeats to the controller', () => {
+  it('report once when an unresponsive follower falls far behind, and once when it catches up', () => {
     const a = reporting();
     leaveBehind(a);
     a.pass(2 * defaultLimits.heartbeatMs);
@@ -109,7 +109,7 @@ describe('reports to the controller', () => {
     expect(told(a)).toEqual([true]);
   });
 
-  it('tell the truth of a backup that was away for less than a tick, told of in between', () => {
+  it('report a follower as in sync again after a sub-tick disconnect was reported', () => {
     const a = reporting();
     const b = { id: 'b', storeId: 'store-b', bootCount: 1, runId: 'run' };
     a.worker.peerDisconnected('b');

@@ -1,4 +1,4 @@
-/** What a primary knows of keys without its table is what the table would answer, and is bounded. */
+/** Checks that the primary's row cache is consistent with the table and bounded in size. */
 import { describe, expect, it } from '@jest/globals';
 import { defaultLimits } from '../../../core/limits.js';
 import type { Row } from '../../../core/protocol/operation.js';
@@ -7,7 +7,7 @@ import { put, ScriptedWorker } from './harness.js';
 
 const epoch = 2;
 
-/** The log and a backup hold what was written, and the table applies what was committed. */
+/** Makes pending writes durable locally and on follower `b`, then applies them to the table. */
 function commit(a: ScriptedWorker): void {
   a.settle();
   a.from('b', a.ackMessage(epoch, a.replica.log.lastSeq));
@@ -27,7 +27,7 @@ function primary(): ScriptedWorker {
 }
 
 describe('a primary', () => {
-  it('asks its table for a key that it has not seen, once', () => {
+  it('looks up an uncached key in the table only once', () => {
     const a = primary();
     expect(a.read('k')).toMatchObject([{ type: 'missing' }]);
     expect(a.lookups).toBe(1);
@@ -35,7 +35,7 @@ describe('a primary', () => {
     expect(a.lookups).toBe(1);
   });
 
-  it('knows that a key which it wrote is there, applied or not', () => {
+  it('needs no lookup to know that a key it wrote exists, whether applied or not', () => {
     const a = primary();
     const first = a.write('k');
     const second = a.write('k');
@@ -50,7 +50,7 @@ describe('a primary', () => {
     expect(a.lookups).toBe(1);
   });
 
-  it('answers from memory what it has read before, with the value of the newest write', () => {
+  it('serves a previously read key from the cache, with its latest value', () => {
     const a = primary();
     a.write('k');
     commit(a);
@@ -63,7 +63,7 @@ describe('a primary', () => {
     expect(a.lookups).toBe(asked);
   });
 
-  it('shows a write that was applied while a newer one for the key is not committed', () => {
+  it('returns the applied version of a key while a newer write is uncommitted', () => {
     const a = primary();
     a.write('k');
     commit(a);
@@ -85,7 +85,7 @@ describe('a primary', () => {
     expect(outcomes).toMatchObject([{ type: 'found', row: { version: { epoch, seq: 2 } } }]);
   });
 
-  it('begins each epoch with nothing known', () => {
+  it('starts each epoch with an empty cache', () => {
     const a = primary();
     a.read('k');
     a.serve(epoch + 1);
@@ -95,14 +95,14 @@ describe('a primary', () => {
   });
 });
 
-describe('known rows', () => {
+describe('RowCache', () => {
   const row = (bytes: number, seq = 1): Row => ({
     version: { epoch: 1, seq },
     contentType: '',
     value: new Uint8Array(bytes),
   });
 
-  it('forget the oldest where room is lacking', () => {
+  it('evicts the oldest rows when it is full', () => {
     const known = new RowCache(20_000);
     const generation = known.newGeneration();
     const keys = Array.from({ length: 50 }, (_, index) => `key${index}`);
@@ -113,7 +113,7 @@ describe('known rows', () => {
     expect(held.length * 1_000).toBeLessThan(10_000);
   });
 
-  it('tell the newest of a key, also where an older half knows it from before', () => {
+  it('returns the latest version of a key even if the older half has a stale one', () => {
     const known = new RowCache(20_000);
     const generation = known.newGeneration();
     known.read(generation, 'k', row(1_000));
@@ -124,14 +124,14 @@ describe('known rows', () => {
     expect(known.get(generation, 'k')?.version?.seq ?? 9).toBe(9);
   });
 
-  it('keep the version alone of a large value', () => {
+  it('caches only the version of a large value', () => {
     const known = new RowCache(20_000);
     const generation = known.newGeneration();
     known.read(generation, 'k', row(3_000));
     expect(known.get(generation, 'k')).toEqual({ version: { epoch: 1, seq: 1 }, row: null });
   });
 
-  it('keep terms apart', () => {
+  it('isolates generations from each other', () => {
     const known = new RowCache(20_000);
     const first = known.newGeneration();
     known.read(first, 'k', row(1));
@@ -139,7 +139,7 @@ describe('known rows', () => {
     expect(known.get(first, 'k')?.row?.value.length).toBe(1);
   });
 
-  it('make a value of what is applied only for keys that are read', () => {
+  it('caches applied values only for keys that have been read', () => {
     const known = new RowCache(20_000);
     const generation = known.newGeneration();
     const version = { epoch: 1, seq: 2 };
@@ -152,7 +152,7 @@ describe('known rows', () => {
     expect(known.get(generation, 'read')).toEqual({ version: null, row: null });
   });
 
-  it('remember the newest version of a key whose row they forgot', () => {
+  it('retains the latest version of a key whose row was evicted', () => {
     const known = new RowCache(20_000);
     const generation = known.newGeneration();
     known.applied(generation, 'k', { epoch: 1, seq: 1 }, () => row(1));

@@ -1,4 +1,6 @@
-/** Versions in plain memory: the newest of a key or none, whatever was forgotten in between. */
+/**
+ * Checks that `VersionCache` returns either the latest version of a key or a miss, regardless of evictions.
+ */
 import { isDeepStrictEqual } from 'node:util';
 import { describe, expect, it } from '@jest/globals';
 import type { Version } from '../../../core/protocol/operation.js';
@@ -10,11 +12,11 @@ const bucketBytes = 256;
 interface Found {
   known: number;
   unknown: number;
-  /** Answers that were neither the newest version nor none. */
+  /** Results that were neither the latest version nor a miss. */
   wrong: unknown[];
 }
 
-/** Puts and looks up at random, and counts how often something was known. */
+/** Runs random puts and lookups against a model, and counts hits, misses and wrong results. */
 function compare(seed: number, bytesMax: number, keyCount: number): Found {
   const random = new Random(seed);
   const versions = new VersionCache(bytesMax);
@@ -42,9 +44,10 @@ function compare(seed: number, bytesMax: number, keyCount: number): Found {
   return found;
 }
 
-describe('known versions', () => {
-  it.each([1, 2, 3, 4, 5, 6])('tell the newest or nothing, seed %i', (seed) => {
-    // A few buckets alone: most of what is put is forgotten, in turn by bucket and by half.
+describe('VersionCache', () => {
+  it.each([1, 2, 3, 4, 5, 6])('returns the latest version or a miss (seed %i)', (seed) => {
+    // With only a few buckets, most entries are evicted, either from a full bucket or with a whole cache
+    // half.
     const few = compare(seed, 2 * bucketBytes * seed, 60);
     expect(few.wrong).toEqual([]);
     expect(few.known).toBeGreaterThan(200);
@@ -54,8 +57,8 @@ describe('known versions', () => {
     expect(many.known).toBeGreaterThan(2_000);
   });
 
-  it('tell keys apart that share a hash', () => {
-    // Of so many, some two have the same 32 bits.
+  it('distinguishes keys that have the same hash', () => {
+    // Enough keys that some 32-bit hashes collide.
     const count = 300_000;
     const versions = new VersionCache(64 * 1024 * 1024);
     for (let seq = 1; seq <= count; seq += 1) versions.put(1, `key-${seq}`, { epoch: 1, seq });
@@ -70,7 +73,7 @@ describe('known versions', () => {
     expect(known).toBeGreaterThan(count * 0.99);
   });
 
-  it('know nothing of a key that is longer than all their room, and go on', () => {
+  it('skips a key that is larger than its capacity and keeps working', () => {
     const versions = new VersionCache(2 * bucketBytes);
     versions.put(1, 'k'.repeat(1_000), { epoch: 1, seq: 1 });
     expect(versions.get(1, 'k'.repeat(1_000))).toBeUndefined();

@@ -6,7 +6,7 @@ const nothing = { promisedEpoch: 0, syncedEpoch: 0, epochStarts: [] };
 const others = voters.slice(1);
 const primary = { id: 'b', storeId: 'store-b', bootCount: 1 };
 
-/** A learner that has begun to take b's copy in. */
+/** Creates a learner that has started to receive a snapshot transfer from `b`. */
 function staging(): ScriptedWorker {
   const a = new ScriptedWorker(nothing);
   a.publish({ epoch: 2, primary, voters: others, learners: voters.slice(0, 1) });
@@ -21,8 +21,8 @@ function staging(): ScriptedWorker {
   return a;
 }
 
-describe('a learner that is dropped before it was synced', () => {
-  it('removes the rows that it had staged', () => {
+describe('a learner that is removed during a snapshot transfer', () => {
+  it('deletes its staged rows', () => {
     const a = staging();
     expect(a.dropped).toEqual([]);
     a.publish({ epoch: 2, primary, voters: others, learners: [] });
@@ -32,7 +32,7 @@ describe('a learner that is dropped before it was synced', () => {
     expect(a.replica).toMatchObject({ promisedEpoch: 2, stagedRows: false, deleting: false });
   });
 
-  it('has nothing to remove a second time', () => {
+  it('deletes its staged rows only once', () => {
     const a = staging();
     a.publish({ epoch: 2, primary, voters: others, learners: [] });
     a.settle();
@@ -43,7 +43,7 @@ describe('a learner that is dropped before it was synced', () => {
     expect(a.dropped).toEqual([0]);
   });
 
-  it('keeps them while it is a learner', () => {
+  it('keeps its staged rows as long as it remains a learner', () => {
     const a = staging();
     a.publish({ epoch: 2, primary, voters: others, learners: voters.slice(0, 1) });
     a.pass(3_000);
@@ -51,7 +51,7 @@ describe('a learner that is dropped before it was synced', () => {
   });
 });
 
-describe('a log that is larger than its bound when the worker starts', () => {
+describe('the log size limit after a worker starts', () => {
   const found = () => ({ lastSeq: 10, commitSeq: 10, appliedSeq: 9, tail: [entry(1, 10)] });
 
   function trims(logBytes: number): string[] {
@@ -64,11 +64,11 @@ describe('a log that is larger than its bound when the worker starts', () => {
     return a.waiting().filter((type) => type === 'trim');
   }
 
-  it('is cut at the first checkpoint, whoever lags behind', () => {
+  it('compacts an oversized log at the first checkpoint, even if followers lag', () => {
     expect(trims(defaultLimits.logBytesPerPartitionMax + 1)).toEqual(['trim']);
   });
 
-  it('is kept for them below the bound', () => {
+  it('retains a log below the limit for lagging followers', () => {
     expect(trims(defaultLimits.logBytesPerPartitionMax - 1_000)).toEqual([]);
   });
 });

@@ -9,8 +9,8 @@ function refusalOf(a: ScriptedWorker, key: string): string | undefined {
   return outcome?.type === 'notApplied' ? outcome.reason : undefined;
 }
 
-describe('a primary whose log another process has locked', () => {
-  it('refuses writes that others may take, until a write holds again', () => {
+describe('a primary whose log file is locked by another process', () => {
+  it('rejects writes as unavailable until a log write succeeds again', () => {
     const a = new ScriptedWorker();
     a.serve(2);
     a.publish({ epoch: 2 });
@@ -23,7 +23,7 @@ describe('a primary whose log another process has locked', () => {
     expect(refusalOf(a, 'after')).toBeUndefined();
   });
 
-  it('has as much room as before when the lock is gone', () => {
+  it('does not report a full disk after the lock is released', () => {
     const a = new ScriptedWorker();
     a.serve(2);
     const { diskReserveBytes } = defaultLimits;
@@ -37,7 +37,7 @@ describe('a primary whose log another process has locked', () => {
     expect(a.worker.isDiskFull()).toBe(false);
   });
 
-  it('writes later what its next start has to know, and the newest of it alone', () => {
+  it('persists only the latest ring once the log is writable again', () => {
     const a = new ScriptedWorker();
     a.serve(2);
     a.settle();

@@ -3,18 +3,18 @@ import { entryLogTime } from '../../../core/protocol/entry.js';
 import { defaultLimits } from '../../../core/limits.js';
 import { entry, ScriptedWorker } from './harness.js';
 
-/** What `entry` puts into each entry. */
+/** Log time that the `entry` fixture gives every entry. */
 const entryTime = 1;
 
-/** Of the entry that a write makes now. */
+/** Writes a key and returns the log time of the resulting entry. */
 function timeOfWrite(worker: ScriptedWorker): number {
   worker.write('key');
   const [newest] = worker.replica.log.tail.slice(-1);
   return newest === undefined ? NaN : entryLogTime(newest);
 }
 
-describe('the time of a log', () => {
-  it('begins with the wall clock, and goes on whatever that shows later', () => {
+describe('log time', () => {
+  it('starts at the wall clock time and ignores later wall clock jumps', () => {
     const worker = new ScriptedWorker();
     worker.serve(2);
     const first = timeOfWrite(worker);
@@ -27,7 +27,7 @@ describe('the time of a log', () => {
     expect(timeOfWrite(worker)).toBe(first + 2_000);
   });
 
-  it('goes on from the newest entry, counted from when a backup got it', () => {
+  it('continues from the latest entry, measured from when the follower received it', () => {
     const worker = new ScriptedWorker();
     worker.pass(60_000);
     worker.from(
@@ -40,7 +40,7 @@ describe('the time of a log', () => {
     expect(timeOfWrite(worker)).toBe(entryTime + 3_000);
   });
 
-  it('goes on from the start of a worker that restarted', () => {
+  it('continues from the latest entry, measured from startup after a restart', () => {
     const tail = [entry(1, 1), entry(1, 2)];
     const worker = new ScriptedWorker({ lastSeq: 2, tail });
     worker.pass(5_000);
@@ -48,7 +48,7 @@ describe('the time of a log', () => {
     expect(timeOfWrite(worker)).toBe(entryTime + 5_000);
   });
 
-  it('goes on from what the table tells where the log holds nothing', () => {
+  it('continues from the time stored in the table when the log is empty', () => {
     const inTable = { baseSeq: 2, lastSeq: 2, appliedSeq: 2, commitSeq: 2, appliedLogTime: 7_000 };
     const worker = new ScriptedWorker(inTable);
     worker.pass(1_000);
@@ -56,7 +56,7 @@ describe('the time of a log', () => {
     expect(timeOfWrite(worker)).toBe(8_000);
   });
 
-  it('does not count what a tick comes late', () => {
+  it('does not advance by the delay of a late tick', () => {
     const worker = new ScriptedWorker();
     worker.serve(2);
     const first = timeOfWrite(worker);

@@ -2,7 +2,7 @@ import { describe, expect, it } from '@jest/globals';
 import { defaultLimits } from '../../../core/limits.js';
 import { entry, ScriptedWorker } from './harness.js';
 
-/** So much follows a table that is at 10, and nobody knows yet whether it is committed. */
+/** Number of log entries after the applied position (10). None of them is known to be committed yet. */
 const tailEntries = 40;
 const syncBytesMax = 400;
 
@@ -15,15 +15,15 @@ function leading(): ScriptedWorker {
   return a;
 }
 
-describe('a replica that needs more log than one sync may hold', () => {
-  it('gets all of it after a copy, since another copy would end where the first did', () => {
+describe('a replica that needs more entries than fit in one sync message', () => {
+  it('receives them all after a snapshot transfer, as a second snapshot would be no newer', () => {
     const a = leading();
     a.from('b', a.reportMessage(2, { staged: { number: 1, atSeq: 10 } }));
     const parts = a.take('b', 'sync');
     for (let tick = 0; tick < tailEntries; tick += 1) {
       a.pass(defaultLimits.tickMs);
       const next = a.take('b', 'sync');
-      // Few at a time: the stream's queue is bounded.
+      // The parts are paced, because the connection's send queue is bounded.
       expect(next.length).toBeLessThanOrEqual(1);
       parts.push(...next);
     }
@@ -33,7 +33,7 @@ describe('a replica that needs more log than one sync may hold', () => {
     expect(a.copiesOpened).toBe(0);
   });
 
-  it('gets a copy first where the table is further than its own log', () => {
+  it('receives a snapshot first if the table of the leader is ahead of its log', () => {
     const a = leading();
     a.from('b', a.reportMessage(2, { epochStarts: [{ epoch: 1, firstSeq: 1 }], lastSeq: 5 }));
     a.settle();

@@ -7,8 +7,8 @@ function run(storeId: string, bootCount: number) {
   return { id: 'b', storeId, bootCount, runId: `${storeId} ${bootCount}` };
 }
 
-describe('a worker that comes back with a store of before', () => {
-  it('is sent the latest run in which that store voted, even after another store has connected', () => {
+describe('a worker that reconnects with an earlier local store', () => {
+  it('is sent the latest boot in which that store voted, even after another store has connected', () => {
     const a = new ScriptedWorker();
     a.serve(2);
     a.worker.peerConnected(run('store-b', 5));
@@ -20,7 +20,7 @@ describe('a worker that comes back with a store of before', () => {
     expect(a.take('b', 'remembered')).toEqual([remembered]);
   });
 
-  it('is believed if it is newer than any run of that store', () => {
+  it('is trusted if its boot is newer than every known boot of that store', () => {
     const a = new ScriptedWorker();
     a.serve(2);
     a.worker.peerConnected(run('fresh', 9));
@@ -33,8 +33,8 @@ describe('a worker that comes back with a store of before', () => {
   });
 });
 
-describe('what was acknowledged', () => {
-  it('is remembered of each store of a worker by itself', () => {
+describe('acknowledged positions', () => {
+  it('are tracked separately for each local store of a worker', () => {
     const a = new ScriptedWorker();
     a.serve(2);
     a.write('key');
@@ -60,8 +60,8 @@ describe('what was acknowledged', () => {
   });
 });
 
-describe('the memory of peers', () => {
-  it('keeps a few stores of each worker, the ones seen last', () => {
+describe('PeerMemory', () => {
+  it('keeps only the most recently seen local stores of each worker', () => {
     const memory = new PeerMemory();
     for (let index = 0; index < rememberedStoresMax + 2; index += 1) memory.remember(run(`s${index}`, 1));
     memory.remember(run('s2', 2));

@@ -32,13 +32,13 @@ const sync = (cutTo: number, seqs: number[], copy: SyncCommand['copy'] = null): 
 
 const epochsOf = (log: PartitionLog) => log.tail.map(({ epoch }) => epoch);
 
-it('takes only the entry that follows', () => {
+it('rejects an entry that would leave a gap', () => {
   const log = logWith(2);
   expect(() => log.append(entry(1, 4))).toThrow('a log has no gaps');
   expect(log.lastSeq).toBe(2);
 });
 
-it('never cuts what went to the table', () => {
+it('never truncates applied entries', () => {
   const log = logWith(3);
   applyAll(log, 2);
   expect(() => log.truncate(1)).toThrow('nothing applied is ever cut');
@@ -46,7 +46,7 @@ it('never cuts what went to the table', () => {
   expect(log).toMatchObject({ lastSeq: 2, appliedSeq: 2 });
 });
 
-it('hands nothing to the table that is not both committed and durable', () => {
+it('applies only entries that are both committed and durable', () => {
   const log = logWith(3);
   log.markCommitted(3);
   log.markDurable(2);
@@ -54,7 +54,7 @@ it('hands nothing to the table that is not both committed and durable', () => {
   expect(() => log.startApply(3)).toThrow('only what is committed and durable is applied');
 });
 
-it('goes back to what the disk holds if a sync fails', () => {
+it('reverts to the durable state if a sync fails', () => {
   const log = logWith(3);
   log.markDurable(3);
   log.sync(sync(1, [2]));
@@ -64,7 +64,7 @@ it('goes back to what the disk holds if a sync fails', () => {
   expect(log).toMatchObject({ syncedEpoch: 1, lastSeq: 3 });
 });
 
-it('keeps what was written behind a sync that failed', () => {
+it('keeps entries that were persisted after a failed sync', () => {
   const log = logWith(3);
   log.markDurable(3);
   log.sync(sync(3, [], { number: 7, atSeq: 3 }));
@@ -75,7 +75,7 @@ it('keeps what was written behind a sync that failed', () => {
   expect(log.lastSeq).toBe(4);
 });
 
-it('keeps what the table shows while a sync may fail', () => {
+it('keeps applied entries in memory while a sync can still fail', () => {
   const log = logWith(3);
   applyAll(log, 2);
   const command = sync(3, []);
@@ -88,7 +88,7 @@ it('keeps what the table shows while a sync may fail', () => {
   expect(log.durable).toMatchObject({ syncedEpoch: 2, lastSeq: 3 });
 });
 
-it('begins after a copy that takes the place of its table', () => {
+it('starts at the snapshot position after a snapshot is installed', () => {
   const log = logWith(3);
   const command = sync(9, [10], { number: 7, atSeq: 9 });
   log.sync(command);
@@ -100,14 +100,14 @@ it('begins after a copy that takes the place of its table', () => {
   expect(log.slice(9)).toHaveLength(1);
 });
 
-it('forgets commits of positions that a new epoch writes anew', () => {
+it('lowers the commit position when a new epoch overwrites entries', () => {
   const log = logWith(3);
   log.markCommitted(3);
   log.sync(sync(1, []));
   expect(log.commitSeq).toBe(1);
 });
 
-it('cuts from the disk only what a checkpoint of the table holds', () => {
+it('compacts only entries that a table checkpoint covers', () => {
   const log = logWith(4);
   applyAll(log, 4);
   log.markCheckpointed(2);

@@ -1,4 +1,4 @@
-/** Stores that were put aside, or shall be: what a worker does by the controller's order alone. */
+/** Tests quarantine actions that a worker performs only on a command from the controller. */
 import { describe, expect, it } from '@jest/globals';
 import { ScriptedWorker } from './harness.js';
 
@@ -8,8 +8,8 @@ const putAside = [
   { number: 2, bytes: 20_000, isKept: false },
 ];
 
-describe('a worker with stores beside the one in use', () => {
-  it('tells the controller of them, and whether it lacks room', () => {
+describe('a worker with quarantined local stores', () => {
+  it('reports them to the controller, together with its disk pressure', () => {
     const a = new ScriptedWorker();
     a.worker.controllerConnected('c', 'controller');
     a.diskMeasured({ freeBytes: 1e11, putAside });
@@ -21,7 +21,7 @@ describe('a worker with stores beside the one in use', () => {
     expect(a.worker.putAside).toEqual({ stores: 2, bytes: 30_000, keptStores: 1, keptBytes: 10_000 });
   });
 
-  it('deletes what it is ordered to, and nothing else', () => {
+  it('deletes one only on a valid command, and never a retained one', () => {
     const a = new ScriptedWorker();
     a.diskMeasured({ freeBytes: 1_000, putAside });
     const order = (number: number, change = {}) =>
@@ -36,18 +36,18 @@ describe('a worker with stores beside the one in use', () => {
   });
 });
 
-describe('a store that is given up', () => {
+describe('quarantining a local store', () => {
   const compared = { type: 'compared', ...self, doubt: 'it is an older image' } as const;
   const giveUp = { type: 'giveUp', ...self, reason: 'it is an older image' } as const;
 
-  it('may be deleted later if the others hold what it holds', () => {
+  it('allows later deletion if other replicas have its data', () => {
     const a = new ScriptedWorker();
     a.worker.controllerRequest('c', { ...compared, isOfAnotherCluster: false, losses: [] });
     a.worker.controllerRequest('c', giveUp);
     expect(a.stops).toEqual([expect.not.stringContaining('(kept)')]);
   });
 
-  it('goes on while its table is broken, and says so, until it is ordered to', () => {
+  it('waits for the controller when the table is corrupt, and reports the corruption meanwhile', () => {
     const a = new ScriptedWorker();
     a.worker.controllerConnected('c', 'controller');
     a.worker.foundCorruption(null);
@@ -59,7 +59,7 @@ describe('a store that is given up', () => {
     expect(a.stops).toEqual([expect.stringContaining(doubt)]);
   });
 
-  it('is kept for good if it never belonged to this cluster', () => {
+  it('retains it permanently if it belongs to another cluster', () => {
     const a = new ScriptedWorker();
     a.worker.controllerRequest('c', { ...compared, isOfAnotherCluster: true, losses: [] });
     a.worker.controllerRequest('c', giveUp);
@@ -67,7 +67,7 @@ describe('a store that is given up', () => {
   });
 });
 
-describe('a store that is an older image', () => {
+describe('a local store on a stale disk', () => {
   const own = { id: 'a', storeId: 'store-a', bootCount: 1, runId: 'run', position: 0 };
   const doubted = () => {
     const a = new ScriptedWorker();
@@ -85,14 +85,14 @@ describe('a store that is an older image', () => {
     return a;
   };
 
-  it('has a vote again once a person has accepted that there is no newer one', () => {
+  it('can vote again once an administrator has accepted the data loss', () => {
     const a = doubted();
     a.worker.controllerRequest('c', { type: 'believe', stores: [own] });
     a.pass(1_000);
     expect(a.storeReports.at(-1)).toMatchObject({ doubt: '', votes: true });
   });
 
-  it('has none because another run, or another store, is to be believed', () => {
+  it('stays ineligible to vote when a different boot or local store is trusted', () => {
     const a = doubted();
     const others = [
       { ...own, runId: 'an earlier run' },

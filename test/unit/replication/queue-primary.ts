@@ -10,11 +10,13 @@ import { decodeResult, encodeTransaction } from '../../../core/protocol/transact
 import type { TransactionOperation } from '../../../core/protocol/transaction.js';
 import { put, ScriptedWorker } from './harness.js';
 
+/** Default fields of a transaction operation. */
 export const plain = { contentType: '', value: new Uint8Array(0), by: 0, min: null, max: null };
+/** Key prefix of the test queue. */
 export const name = '{jobs}/';
 export const textOf = (bytes: Uint8Array) => Buffer.from(bytes).toString();
 
-/** A primary whose writes are committed at once. */
+/** A primary whose writes are committed immediately. */
 export class Queue {
   readonly a = new ScriptedWorker();
   /** The attempt number of the latest claim. */
@@ -25,7 +27,7 @@ export class Queue {
     this.lead();
   }
 
-  /** As another primary, which remembers nothing. */
+  /** Becomes the primary of a new epoch, discarding all leader state as a failover would. */
   lead(beforeServing: () => void = () => undefined): void {
     this.epoch += 2;
     this.a.lead(this.epoch);
@@ -62,13 +64,13 @@ export class Queue {
     return this.jobIn(this.do({ type: 'append', value: Buffer.from(value) })) ?? 'none';
   }
 
-  /** Undefined: there is none that nobody holds. */
+  /** Claims a job and returns its key, or undefined if there is no unclaimed job. */
   claim(ttlMs = 30_000, policy: Partial<RetryPolicy> = {}): string | undefined {
     const value = encodeRetryPolicy({ ...defaultRetryPolicy, ...policy });
     return this.jobIn(this.do({ type: 'claim', by: ttlMs, value }));
   }
 
-  /** Of the claim that was made last. */
+  /** Returns the expiry time of the claim written by the last log entry. */
   dueAt(): number {
     const { log } = this.a.replica;
     const entry = log.entryAt(log.lastSeq);
@@ -93,7 +95,7 @@ export class Queue {
     this.commit();
   }
 
-  /** The table shows all that is committed. */
+  /** Applies all committed entries to the table. */
   apply(): void {
     for (let round = 0; round < 5; round += 1) {
       this.a.pass(500);

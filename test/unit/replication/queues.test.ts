@@ -1,10 +1,10 @@
-/** Queues at a primary: its memory of free jobs is held against a model that looks at all of them. */
+/** Tests queues on a primary, and checks its cache of unclaimed jobs against a model that scans all jobs. */
 import { describe, expect, it } from '@jest/globals';
 import { Random } from '../../simulation/random.js';
 import { name, plain, Queue } from './queue-primary.js';
 
 describe('a queue', () => {
-  it('hands out its jobs in the order in which they came, each to one', () => {
+  it('delivers jobs in FIFO order, each to one consumer', () => {
     const queue = new Queue();
     const jobs = [queue.append(), queue.append(), queue.append()];
     expect(jobs[0]).toMatch(/^\{jobs\}\/\d{16}\.\w+$/);
@@ -12,7 +12,7 @@ describe('a queue', () => {
     expect([queue.claim(), queue.claim(), queue.claim(), queue.claim()]).toEqual([...jobs, undefined]);
   });
 
-  it('knows who holds what after a takeover, from the table and from memory', () => {
+  it('preserves applied and unapplied claims across a failover', () => {
     const queue = new Queue();
     const jobs = [queue.append(), queue.append(), queue.append()];
     queue.claim();
@@ -40,7 +40,7 @@ describe('a queue', () => {
     ]);
   });
 
-  it('gives back what its holder gives back, what is written, and what is due', () => {
+  it('redelivers a job that is released, overwritten, or whose claim expires', () => {
     const queue = new Queue();
     const job = queue.append('value');
     queue.claim();
@@ -64,7 +64,7 @@ describe('a queue', () => {
     expect(queue.release(job).type).toBe('unchanged');
   });
 
-  it('frees large jobs in entries of a bounded size', () => {
+  it('releases large jobs in log entries of bounded size', () => {
     const queue = new Queue();
     const jobs = [queue.append('x'.repeat(700_000)), queue.append('x'.repeat(700_000))];
     const dueAt = jobs.map(() => {
@@ -81,7 +81,7 @@ describe('a queue', () => {
     expect(queue.claim()).toBe(jobs[1]);
   });
 
-  it('finds a free job behind very many that are held', () => {
+  it('finds an unclaimed job behind many claimed ones', () => {
     const queue = new Queue();
     const jobs = Array.from({ length: 700 }, () => queue.append());
     for (const job of jobs.slice(1, -1)) expect(queue.claim()).toBe(jobs[jobs.indexOf(job) - 1]);
@@ -90,7 +90,7 @@ describe('a queue', () => {
     expect([queue.claim(), queue.claim(), queue.claim()]).toEqual([jobs.at(-2), jobs.at(-1), undefined]);
   });
 
-  it('never puts a job in the place of one that is there, as after an import', () => {
+  it('never overwrites an existing job, such as an imported one', () => {
     const queue = new Queue();
     const next = queue.a.replica.log.lastSeq + 2;
     const imported = `${name}${String(next).padStart(16, '0')}`;
@@ -117,7 +117,7 @@ describe('a queue', () => {
   describe.each([false, true])('with an earlier append: %s', (hasEarlierAppend) => {
     const cases = importedKeys.flatMap((key) => Object.keys(afterImport).map((where) => [key, where]));
 
-    it.each(cases)('appends behind the imported job %s %s', (key, where) => {
+    it.each(cases)('appends after the imported job %s %s', (key, where) => {
       const queue = new Queue();
       const jobs = hasEarlierAppend ? [queue.append()] : [];
       queue.put(name + key);
@@ -144,7 +144,7 @@ describe('a queue', () => {
     expect(new Set(issued).size).toBe(issued.length);
   });
 
-  it.each([1, 2, 3, 4, 5, 6])('always hands out the first that is free (seed %i)', (seed) => {
+  it.each([1, 2, 3, 4, 5, 6])('always delivers the first unclaimed job (seed %i)', (seed) => {
     const random = new Random(seed, 'queue');
     const queue = new Queue();
     const held = new Map<string, boolean>();

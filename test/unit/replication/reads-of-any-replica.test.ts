@@ -1,4 +1,7 @@
-/** Reads that any replica answers: they see what is committed, whether the table has taken it or not. */
+/**
+ * Checks that reads served by any replica see committed entries, whether or not they are applied to the
+ * table.
+ */
 import { describe, expect, it } from '@jest/globals';
 import { defaultLimits } from '../../../core/limits.js';
 import { entry, ScriptedWorker } from './harness.js';
@@ -6,7 +9,7 @@ import { entry, ScriptedWorker } from './harness.js';
 const patient = { applyDelayMs: 60_000 };
 const key = 'counter';
 
-/** A backup whose leader has told it all that it was sent, but for the last entry. */
+/** Creates a follower with `writes` entries, all but the last of which it knows to be committed. */
 function backup(writes: number): ScriptedWorker {
   const a = new ScriptedWorker({}, patient);
   follow(a, 0, writes);
@@ -27,8 +30,8 @@ function found(seq: number, epoch = 1): object[] {
   return [{ type: 'found', row: { version: { epoch, seq } } }];
 }
 
-describe('a backup that the table lags behind', () => {
-  it('shows the newest committed value, and nothing newer', () => {
+describe('a follower with unapplied entries', () => {
+  it('returns the latest committed value and nothing newer', () => {
     const a = backup(3);
     expect(a.replica.log).toMatchObject({ appliedSeq: 0, commitSeq: 2, lastSeq: 3 });
     expect(a.readHere(key)).toMatchObject(found(2));
@@ -37,13 +40,13 @@ describe('a backup that the table lags behind', () => {
     expect(a.readHere('another')).toMatchObject([{ type: 'missing' }]);
   });
 
-  it('answers for a version that is committed there, and for no newer one', () => {
+  it('serves an atLeast read only if that version is committed locally', () => {
     const a = backup(3);
     expect(a.readHere(key, { epoch: 1, seq: 2 })).toMatchObject(found(2));
     expect(a.readHere(key, { epoch: 1, seq: 3 })).toMatchObject([{ type: 'notApplied' }]);
   });
 
-  it('shows the same while the table takes it, and after', () => {
+  it('returns the same value during and after apply', () => {
     const a = backup(3);
     expect(a.readHere(key)).toMatchObject(found(2));
     a.pass(patient.applyDelayMs);
@@ -56,7 +59,7 @@ describe('a backup that the table lags behind', () => {
     expect(a.readHere(key)).toMatchObject(found(3));
   });
 
-  it('says how old it may be: since it last held all that it was told of', () => {
+  it('reports staleness as the time since it last had all entries known to be committed', () => {
     const a = backup(3);
     for (let seq = 3; seq < 30; seq += 1) {
       a.pass(defaultLimits.tickMs);
@@ -65,7 +68,8 @@ describe('a backup that the table lags behind', () => {
     expect(a.readHere(key)).toMatchObject([{ staleMs: 0 }]);
     a.pass(200);
     expect(a.readHere(key)).toMatchObject([{ staleMs: 200 }]);
-    // Told of more than its own disk has: as old as that message, once it has it.
+    // The commit position is ahead of the local disk. Once the entry is durable, staleness is measured from
+    // that message.
     a.from('b', a.appendMessage({ epoch: 1, previousSeq: 30, commitSeq: 31, entries: [entry(1, 31, key)] }));
     a.pass(100);
     expect(a.readHere(key)).toMatchObject([{ staleMs: 300, row: { version: { seq: 30 } } }]);
@@ -74,8 +78,8 @@ describe('a backup that the table lags behind', () => {
   });
 });
 
-describe('a backup that hears of an attempt alone', () => {
-  it('grows older: what others acknowledged before may be unknown there', () => {
+describe('a follower of a leader that the ring has not confirmed', () => {
+  it('becomes increasingly stale, because that leader may lack acknowledged writes', () => {
     const a = backup(3);
     for (let passed = 0; passed < 1_000; passed += 100) {
       a.pass(100);
@@ -85,8 +89,8 @@ describe('a backup that hears of an attempt alone', () => {
   });
 });
 
-describe('a primary that the table lags behind', () => {
-  it('shows an eventual read what it has committed', () => {
+describe('a primary with unapplied entries', () => {
+  it('returns committed values to an eventual read', () => {
     const a = new ScriptedWorker({}, patient);
     a.serve(2);
     a.write(key);
@@ -96,7 +100,7 @@ describe('a primary that the table lags behind', () => {
     expect(a.readHere(key)).toMatchObject(found(1, 2));
   });
 
-  it('says how old it may be, once nobody has told it for a while that it is still the primary', () => {
+  it('reports staleness once its leadership has not been confirmed recently', () => {
     const a = new ScriptedWorker({}, patient);
     a.serve(2);
     a.from('b', { ...a.ackMessage(2, 0), leaseMs: defaultLimits.leaseMs });

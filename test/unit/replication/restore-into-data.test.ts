@@ -4,7 +4,10 @@ import { entry, ScriptedWorker } from './harness.js';
 
 afterEach(mendRules);
 
-/** What the worker says, and how often its restorer was asked. */
+/**
+ * Sends a restore command. Returns the failure that the worker reports and the number of calls to its
+ * restorer.
+ */
 function ask(a: ScriptedWorker): { failed: string | undefined; asked: number } {
   const before = a.restoresAsked;
   a.worker.controllerRequest('c', { type: 'restore', requestId: 1, wanted: '{}', order: null });
@@ -13,11 +16,11 @@ function ask(a: ScriptedWorker): { failed: string | undefined; asked: number } {
 
 const empty = { syncedEpoch: 0, promisedEpoch: 0, epochStarts: [] };
 
-it('a backup is loaded beside an empty store alone', () => {
+it('starts a restore when the local store is empty', () => {
   expect(ask(new ScriptedWorker(empty))).toEqual({ failed: '', asked: 1 });
 });
 
-it('a store with data, or with a ring, is left alone', () => {
+it('rejects a restore when the local store has data or a ring', () => {
   const data = { syncedEpoch: 2, lastSeq: 1, tail: [entry(2, 1)] };
   expect(ask(new ScriptedWorker(data))).toEqual({ failed: 'It holds a ring, or data.', asked: 0 });
   const named = new ScriptedWorker(empty);
@@ -25,7 +28,7 @@ it('a store with data, or with a ring, is left alone', () => {
   expect(ask(named)).toMatchObject({ asked: 0 });
 });
 
-it('would be replaced, without the rule', () => {
+it('restores over existing data when restore-needs-empty-store is disabled', () => {
   breakRule('restore-needs-empty-store');
   expect(ask(new ScriptedWorker({ syncedEpoch: 2, lastSeq: 1, tail: [entry(2, 1)] }))).toMatchObject({
     asked: 1,

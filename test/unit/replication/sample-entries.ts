@@ -1,4 +1,4 @@
-/** Entries and writes with as little in them as can be. */
+/** Fixtures: minimal log entries and write operations. */
 import { encodeEntry } from '../../../core/protocol/entry.js';
 import type { Entry } from '../../../core/protocol/entry.js';
 import type { WriteOperation } from '../../../core/protocol/operation.js';

@@ -1,7 +1,7 @@
 import { expect, it } from '@jest/globals';
 import { ScriptedWorker } from './harness.js';
 
-it('a copy goes on before its leader gives it up, however few bytes are allowed in a second', () => {
+it('requests the next snapshot chunk before the leader times out, however low the rate limit', () => {
   const a = new ScriptedWorker({}, { copyBytesPerSecondMax: 1_000 });
   const shared = { partition: 0, epoch: 2, number: 7 };
   a.fence(2);

@@ -1,6 +1,5 @@
 /**
- * What a worker does with the words of one that has the cluster's key and no place in its ring, and with
- * epochs that there cannot be.
+ * Tests how a worker handles out-of-range epochs, and messages from a non-member that has the cluster key.
  */
 import { describe, expect, it } from '@jest/globals';
 import type { PeerMessage } from '../../../core/protocol/peer-message.js';
@@ -26,16 +25,22 @@ function changed(ring: RingRecord, change: Partial<RingRecord> = {}): PeerMessag
   return { type: 'ring', payload: encodeRing({ ...ring, version: ring.version + 10, ...change }) };
 }
 
-describe('a worker that the ring does not name', () => {
+describe('a worker that is not a ring member', () => {
   const orders: [string, (a: ScriptedWorker, ring: RingRecord) => PeerMessage][] = [
     ['a newer ring', (_a, ring) => changed(ring)],
-    ['a newer run of the store', () => ({ type: 'remembered', storeId: 'store-a', bootCount: 9, runId })],
-    ['a doubt', () => ({ type: 'compared', storeId: 'store-a', runId: 'run', doubt: 'older' })],
-    ['entries that are not here', () => ({ type: 'lostEntries', partition: 0, epoch: 2, seq: 99 })],
+    [
+      'a newer boot of the local store',
+      () => ({ type: 'remembered', storeId: 'store-a', bootCount: 9, runId }),
+    ],
+    [
+      'a suspected stale disk',
+      () => ({ type: 'compared', storeId: 'store-a', runId: 'run', doubt: 'older' }),
+    ],
+    ['lost entries', () => ({ type: 'lostEntries', partition: 0, epoch: 2, seq: 99 })],
     ['a higher epoch', (a) => a.appendMessage({ epoch: 3, previousSeq: 0, commitSeq: 0 })],
   ];
 
-  it.each(orders)('tells of %s: the primary serves on', (_what, wordOf) => {
+  it.each(orders)('does not disturb the primary by reporting %s', (_what, wordOf) => {
     const { a, ring } = settled();
     a.from('x', wordOf(a, ring), wordOf(a, ring));
     a.settle();
@@ -45,7 +50,7 @@ describe('a worker that the ring does not name', () => {
     expect(a.worker.measured.strangersIgnored).toBe(2);
   });
 
-  it('is followed once the ring names it', () => {
+  it('is trusted once it is added to the ring', () => {
     const { a, ring } = settled();
     const place = { host: 'x', peerPort: 1, clientPort: 2, zone: '', state: 'active' } as const;
     a.from('b', changed(ring, { members: { ...ring.members, x: place } }));
@@ -53,7 +58,7 @@ describe('a worker that the ring does not name', () => {
     expect(a.worker.ring()?.version).toBe(ring.version + 20);
   });
 
-  it('may bring the first ring to one that knows none, and is told the ring', () => {
+  it('is sent the ring, and may supply the initial ring to a worker that has none', () => {
     const { a, ring } = settled();
     a.from('x', { type: 'ringVersion', version: 0 });
     expect(a.take('x', 'ring')).toHaveLength(1);
@@ -64,10 +69,10 @@ describe('a worker that the ring does not name', () => {
   });
 });
 
-describe('an epoch that there cannot be', () => {
+describe('an out-of-range epoch', () => {
   const impossible = Number.MAX_SAFE_INTEGER;
 
-  it('is not promised to a controller, which hears why', () => {
+  it('is rejected in a fence request, with the reason reported to the controller', () => {
     const { a } = settled();
     const head = { type: 'fence', requestId: 7, ringVersion: impossible } as const;
     a.worker.controllerRequest('controller', { ...head, epoch: impossible, partitions: [0] });
@@ -80,7 +85,7 @@ describe('an epoch that there cannot be', () => {
     expect([a.replica.promisedEpoch, a.worker.measured.impossibleEpochs]).toEqual([2, 1]);
   });
 
-  it('is not promised to a member that leads in it, nor taken over with a ring', () => {
+  it('is rejected from a leader and in a ring', () => {
     const { a, ring } = settled();
     a.from('b', a.appendMessage({ epoch: impossible, previousSeq: 0, commitSeq: 0 }));
     a.from('b', changed(ring, { epochCounter: impossible }));
@@ -91,7 +96,7 @@ describe('an epoch that there cannot be', () => {
     expect(a.worker.measured.impossibleEpochs).toBe(3);
   });
 
-  it('has its like in a number of starts: who tells of one is not believed', () => {
+  it('has an equivalent for boot counts: a peer with an out-of-range count is ignored', () => {
     const { a } = settled();
     a.worker.peerConnected({ id: 'b', storeId: 'store-b', bootCount: impossible, runId: 'run' });
     a.from('b', a.appendMessage({ epoch: 3, previousSeq: 0, commitSeq: 0 }));
@@ -101,9 +106,9 @@ describe('an epoch that there cannot be', () => {
     expect(a.replica.promisedEpoch).toBe(3);
   });
 
-  it('is promised after a ring of the controller has explained it, whatever the own clock shows', () => {
+  it('is accepted once a ring from the controller includes it, regardless of the local clock', () => {
     const { a, ring } = settled();
-    // February 2026, while the others are in December.
+    // The local clock shows February 2026, while the rest of the cluster is in December.
     a.suspendedMs = Date.UTC(2026, 1, 1) - 1_700_000_000_000;
     const later = 500_000_000;
     const fence = () => {

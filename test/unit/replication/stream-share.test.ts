@@ -1,4 +1,7 @@
-/** Long stretches of log wait where much is on its way to a peer; what is short never stands behind them. */
+/**
+ * Checks that large log ranges wait while a peer's send queue is long, so that small messages are not queued
+ * behind them.
+ */
 import { describe, expect, it } from '@jest/globals';
 import { defaultLimits } from '../../../core/limits.js';
 import { StreamShare } from '../../../core/replication/primary/stream-share.js';
@@ -8,7 +11,7 @@ import { ScriptedWorker } from './harness.js';
 const large = new Uint8Array(500_000);
 const muchBytes = 16 * 1024 * 1024;
 
-describe('a peer to which much waits to be sent', () => {
+describe('a peer with a long send queue', () => {
   const serving = () => {
     const a = new ScriptedWorker();
     a.serve(2);
@@ -18,7 +21,7 @@ describe('a peer to which much waits to be sent', () => {
   const entriesTo = (a: ScriptedWorker, peer: string) =>
     a.take(peer, 'append').reduce((sum, { entries }) => sum + entries.length, 0);
 
-  it('is sent no large value until it has taken the rest; the others are, and the write is committed', () => {
+  it('receives a large value only after the queue drains, while the write commits without it', () => {
     const a = serving();
     const outcomes = a.write('large', large);
     a.settle();
@@ -31,7 +34,7 @@ describe('a peer to which much waits to be sent', () => {
     expect(entriesTo(a, 'b')).toBe(1);
   });
 
-  it('is sent small ones at once, and asked for its lease', () => {
+  it('still receives small values and read lease requests immediately', () => {
     const a = serving();
     a.write('small');
     a.settle();
@@ -45,8 +48,8 @@ describe('a peer to which much waits to be sent', () => {
   });
 });
 
-describe('replicas that wait for room', () => {
-  it('take turns, and none goes ahead of them', () => {
+describe('replicas that wait for send queue capacity', () => {
+  it('are served in FIFO order, ahead of later arrivals', () => {
     let queuedBytes = muchBytes;
     const share = new StreamShare(() => queuedBytes);
     const [first, second, third] = [newReplica(1), newReplica(2), newReplica(3)];
@@ -63,14 +66,14 @@ describe('replicas that wait for room', () => {
     expect(share.take(first, 1, 1)).toBe(true);
   });
 
-  it('count what was handed over in the same step', () => {
+  it('account for bytes already submitted in the same step', () => {
     const share = new StreamShare(() => 0);
     expect(share.take(newReplica(1), muchBytes, 5)).toBe(true);
     expect(share.take(newReplica(2), 1, 5)).toBe(false);
     expect(share.next(6)?.partition).toBe(2);
   });
 
-  it('of those that are made equal who has begun goes first', () => {
+  it('give priority to a log sync that has already started', () => {
     const share = new StreamShare(() => 5 * 1024 * 1024);
     expect([share.takeSync(1, true, 0), share.takeSync(1, false, 0)]).toEqual([false, true]);
   });

@@ -18,7 +18,7 @@ const version = { epoch: 1, seq: 1 };
 const plain = { contentType: '', value: new Uint8Array(0), by: 1, min: null, max: null };
 const row = (text: string): Row => ({ version, contentType: '', value: Buffer.from(text) });
 
-/** Where the table shows all that there is. */
+/** Evaluates a transaction against the rows in `stored`, with no unapplied entries. */
 function evaluateOn(
   stored: Map<string, Row>,
   operations: TransactionOperation[],
@@ -34,7 +34,7 @@ function entryOf(value: Uint8Array): Entry {
   return encodeEntry({ kind: 'changes', version, key: Buffer.from('a'), value, ...rest }, () => 0);
 }
 
-it('an entry is unpacked once, however many of its keys are looked for', () => {
+it('unpacks an entry only once for multiple key lookups', () => {
   const change = { kind: 'put', created: true, contentType: '', value: Buffer.from('1') } as const;
   const changes = ['a', 'b'].map((key) => ({ ...change, key: Buffer.from(key) }));
   const entry = entryOf(packChanges(changes, new Uint8Array(0)));
@@ -42,7 +42,7 @@ it('an entry is unpacked once, however many of its keys are looked for', () => {
   expect(changeOf(entry, 'b')).toBe(changeOf(entry, 'b'));
 });
 
-it('the largest transaction fits its entry, also if each of its keys ends by itself', () => {
+it('fits the largest transaction in one entry, even if every key has a TTL', () => {
   const keys = Array.from({ length: transactionItemsMax }, (_, at) => Buffer.from(`key-${at}`));
   const stored = new Map<string, Row>();
   const deadline = Buffer.from(formatDeadline({ at: 100, ttlMs: 95, version })).toString();
@@ -58,7 +58,7 @@ it('the largest transaction fits its entry, also if each of its keys ends by its
   }
 });
 
-it('reads no more than one answer can hold, also if a large value is asked for often', () => {
+it('rejects a transaction whose reads exceed the response limit by repeating a large value', () => {
   const stored = new Map([['a', row('x'.repeat(1_000_000))]]);
   const outcomeOf = (count: number) => {
     const reads = Array.from({ length: count }, () => Buffer.from('a'));
@@ -84,7 +84,7 @@ it('an append does not generate a key that its transaction also writes', () => {
   }
 });
 
-it('a full disk keeps no key from ending, or from getting more time', () => {
+it('allows key expiration and TTL renewal on a full disk', () => {
   const a = new ScriptedWorker();
   a.serve(2);
   a.diskMeasured({ freeBytes: defaultLimits.diskReserveBytes - 1, totalBytes: 100 * 1024 ** 3 });

@@ -10,7 +10,9 @@ function ringOf(...ids: string[]): RingRecord {
   return { version: 1, members, partitions: [] } as unknown as RingRecord;
 }
 
-/** Times within one period, from an arbitrary moment on, at which the turn of a worker comes. */
+/**
+ * Returns the offsets within one period, from an arbitrary start, at which the worker's apply slot begins.
+ */
 function turnsWithin(id: string, ring: RingRecord | null): number[] {
   const turns = new ApplyTurns(id, everyMs);
   const from = 1_700_000_000_123;
@@ -24,8 +26,8 @@ function turnsWithin(id: string, ring: RingRecord | null): number[] {
   return found;
 }
 
-describe('turns', () => {
-  it('come once in each period, and spread evenly over the workers', () => {
+describe('the staggered apply schedule', () => {
+  it('gives each worker one slot per period, evenly spaced', () => {
     const ids = ['c', 'a', 'd', 'b'];
     const ring = ringOf(...ids);
     const times = ids.flatMap((id) => turnsWithin(id, ring)).sort((a, b) => a - b);
@@ -34,12 +36,12 @@ describe('turns', () => {
     expect(gaps).toEqual([500, 500, 500]);
   });
 
-  it('come for whoever is not in the ring, or knows of none', () => {
+  it('gives a slot to a worker that is not a member or has no ring', () => {
     expect(turnsWithin('x', ringOf('a', 'b'))).toHaveLength(1);
     expect(turnsWithin('a', null)).toHaveLength(1);
   });
 
-  it('follow a ring that has changed', () => {
+  it('adapts when the ring changes', () => {
     const turns = new ApplyTurns('b', everyMs);
     const wall = 1_700_000_001_000;
     expect(turns.at(wall, ringOf('a', 'b'))).toBe(turns.at(wall, ringOf('b')) + 1);

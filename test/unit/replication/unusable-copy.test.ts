@@ -1,7 +1,10 @@
 import { describe, expect, it } from '@jest/globals';
 import { entry, ScriptedWorker } from './harness.js';
 
-/** b has nothing, and the log of its leader begins where the table ends: only a copy helps. */
+/**
+ * Creates a leader whose log is compacted up to the applied position, so the empty follower `b` needs a
+ * snapshot transfer.
+ */
 function offering(): { a: ScriptedWorker; pull: (number: number) => void; report: () => void } {
   const a = new ScriptedWorker({ lastSeq: 9, commitSeq: 9, appliedSeq: 8, baseSeq: 8, tail: [entry(1, 9)] });
   a.serve(2);
@@ -16,8 +19,8 @@ function offering(): { a: ScriptedWorker; pull: (number: number) => void; report
   return { a, pull, report };
 }
 
-describe('a copy whose rows the receiver cannot use', () => {
-  it('is ended after some tries, and the next one shows the table anew', () => {
+describe('a snapshot transfer whose rows the receiver cannot use', () => {
+  it('is aborted after a few retries, and the next transfer opens a new snapshot', () => {
     const { a, pull, report } = offering();
     let offered = 0;
     for (let round = 0; round < 5; round += 1) {
@@ -33,12 +36,13 @@ describe('a copy whose rows the receiver cannot use', () => {
     expect(a.copiesOpened).toBe(2);
     const second = a.take('b', 'copyOffer').at(-1)?.number ?? first;
     expect(second).not.toBe(first);
-    // The controller gives up a leader that makes no progress: seed 531 waited for a damaged table for ever.
+    // Retries must not count as progress: the controller replaces a leader only if it makes none, and would
+    // otherwise wait forever for a corrupt table.
     pull(second);
     expect(a.replica.leader?.progress).toBe(progress);
   });
 
-  it('is sent again a few times, since a chunk may be lost on its way', () => {
+  it('is retried a few times, because a chunk may be lost in transit', () => {
     const { a, pull, report } = offering();
     report();
     const offered = a.take('b', 'copyOffer').at(-1)?.number ?? 0;

@@ -1,6 +1,6 @@
 /**
- * Who gives a store that was opened its vote. Each condition matters only when few are left who know better,
- * which the simulation seldom comes to.
+ * Tests how a newly opened local store becomes eligible to vote. Each condition matters only when few
+ * up-to-date processes remain, a state that the simulation rarely reaches.
  */
 import { describe, expect, it } from '@jest/globals';
 import { defaultLimits } from '../../../core/limits.js';
@@ -12,13 +12,13 @@ import { ScriptedWorker, voters } from './harness.js';
 const runId = 'run-1';
 const peers = voters.slice(1);
 
-/** Peers that compare stores, as they are connected anew. */
+/** Reconnects both peers, which take part in validating local stores. */
 function connect(a: ScriptedWorker): void {
   for (const peer of peers) a.worker.peerConnected({ ...peer, bootCount: 1, runId });
   a.sent.length = 0;
 }
 
-/** Whether it takes what a leader sends: to acknowledge it is a vote. */
+/** Returns whether the worker accepts an append from a leader. An acknowledgement counts as a vote. */
 function votes(a: ScriptedWorker): boolean {
   a.from('b', a.appendMessage({ epoch: 1, previousSeq: 0, commitSeq: 0 }));
   a.settle();
@@ -37,7 +37,7 @@ describe('without a controller', () => {
     a.from(from, { type: 'compared', storeId: 'store-a', runId: 'run', doubt: '', ...change });
   }
 
-  it('a store votes once all other voters have found nothing wrong with this very run of it', () => {
+  it('a local store votes once all other voters have validated its current boot', () => {
     const a = opened('b', 'c');
     expect(votes(a)).toBe(false);
     say(a, 'b');
@@ -45,12 +45,12 @@ describe('without a controller', () => {
     expect(votes(a)).toBe(false);
     say(a, 'c');
     expect(votes(a)).toBe(true);
-    // What was said on a stream that has ended is not relied on.
+    // Validations from a closed connection are discarded.
     connect(a);
     expect(votes(a)).toBe(false);
   });
 
-  it('a store answers no fence before, though it has promised', () => {
+  it('a local store persists a promise but does not respond to the fence until it is validated', () => {
     const a = opened('b', 'c');
     a.pass(defaultLimits.leaseMs);
     a.fence(2);
@@ -61,7 +61,7 @@ describe('without a controller', () => {
     expect(a.fenced).toMatchObject([{ epoch: 2, items: [{ promisedEpoch: 2 }] }]);
   });
 
-  it('one word against it is enough, whoever speaks for it', () => {
+  it('a single objection overrides all approvals', () => {
     const a = opened('b', 'c');
     say(a, 'b');
     say(a, 'c', { doubt: 'it is an older image' });
@@ -69,13 +69,13 @@ describe('without a controller', () => {
     expect(votes(a)).toBe(false);
   });
 
-  it('nobody can speak for the only voter', () => {
+  it('the local store of a sole voter cannot be validated by peers', () => {
     expect(votes(opened())).toBe(false);
   });
 });
 
-describe('a store that has its vote', () => {
-  it('loses it when a peer remembers a newer run', () => {
+describe('a local store that is eligible to vote', () => {
+  it('becomes ineligible when a peer reports a newer boot of it', () => {
     const a = new ScriptedWorker();
     expect(votes(a)).toBe(true);
     const run = { storeId: 'store-a', bootCount: 9, runId: 'a later run' };
@@ -86,7 +86,7 @@ describe('a store that has its vote', () => {
   });
 });
 
-describe('the store of a peer', () => {
+describe('the local store of a peer', () => {
   const runs = [{ bootCount: 1, runId, begunAt: 0 }];
   const own = { type: 'ownStore', storeId: 'store-b', runId, position: 5, runs } as const;
   const next = { bootCount: 2, runId: 'run-2', begunAt: 5 };
@@ -97,14 +97,14 @@ describe('the store of a peer', () => {
     return a.take('b', 'compared').map(({ doubt }) => doubt);
   }
 
-  it('is compared only by who has heard of it before', () => {
+  it('is validated only by a worker that has seen it before', () => {
     const a = new ScriptedWorker();
     expect(answersTo(a, own)).toEqual([]);
     expect(answersTo(a, { ...own, runId: next.runId, runs: [...runs, next] })).toEqual(['']);
     expect(answersTo(a, own)).toEqual([expect.stringContaining('lacks a run')]);
   });
 
-  it('is written down with the first vote of a run, so that no older image of it votes later', () => {
+  it('is recorded on the first vote of each boot, so that a stale copy cannot vote later', () => {
     const a = new ScriptedWorker();
     a.serve(2);
     connect(a);
@@ -115,17 +115,17 @@ describe('the store of a peer', () => {
     expect(a.waiting()).toContain('peerRun');
   });
 
-  it('is doubted if its next run begins below what it had told', () => {
+  it('is suspected of being stale if its next boot starts below a position it had reported', () => {
     const a = new ScriptedWorker();
     answersTo(a, { ...own, position: 6 });
-    // Overtaken by the one before.
+    // An older report that arrives out of order.
     a.from('b', own);
     const message = { ...own, runId: next.runId, runs: [...runs, next] };
     expect(answersTo(a, message)).toEqual([expect.stringContaining('lacks what it had written')]);
   });
 });
 
-it('where a store gets its vote is written in it, so that a copy elsewhere is told from it', () => {
+it('persists the deployment ID when a local store becomes eligible, so that clones are detected', () => {
   const self = { id: 'a', storeId: 'store-a', bootCount: 1, runId: 'run.@here' };
   const context = new Context(self, 'c', defaultLimits, checksum);
   const { storeId, runId } = self;

@@ -1,6 +1,6 @@
 /**
- * What a worker never does by itself, with each rule in force and broken. In the simulation others always
- * hold the same, so that it sees no harm there.
+ * Checks that a worker never discards data on its own, with each safety rule enabled and disabled. The
+ * simulation cannot detect these violations, because there other replicas always have the same data.
  */
 import { afterEach, describe, expect, it } from '@jest/globals';
 import type { ControlRequestOf } from '../../../core/protocol/control-message.js';
@@ -12,7 +12,7 @@ const log = [entry(1, 1), entry(1, 2), entry(1, 3)];
 
 afterEach(mendRules);
 
-describe('a replica that the ring leaves out', () => {
+describe('a replica that is removed from the ring', () => {
   function leftOut(commitSeq = 3): ScriptedWorker {
     const a = new ScriptedWorker({ lastSeq: 3, tail: [...log], commitSeq });
     a.worker.peerConnected({ id: 'b', storeId: 'store-b', bootCount: 1, runId: 'run-b' });
@@ -23,7 +23,7 @@ describe('a replica that the ring leaves out', () => {
     return a;
   }
 
-  it('stays until the controller orders that it goes', () => {
+  it('is kept until the controller commands its deletion', () => {
     const a = leftOut();
     expect(a.dropped).toEqual([]);
     const order = { type: 'remove' as const, storeId: 'store-a', items: [{ partition: 0, epoch: 2 }] };
@@ -40,7 +40,7 @@ describe('a replica that the ring leaves out', () => {
     }
   });
 
-  it('is kept if its primary lacks what was committed, as after a loss that was accepted', () => {
+  it('is retained if the primary lacks committed entries, as after accepted data loss', () => {
     const a = leftOut();
     const order = { type: 'remove', storeId: 'store-a', runId: 'run', items: [{ partition: 0, epoch: 2 }] };
     a.worker.controllerRequest('c', order as ControlRequestOf<'remove'>);
@@ -56,8 +56,8 @@ describe('a replica that the ring leaves out', () => {
   });
 
   it.each([
-    ['stays if its disk was away when a loss was accepted: all of its log may be committed', 1, []],
-    ['goes if it was synced since, whatever nobody acknowledged', 0, [0]],
+    ['is kept if it was down when data loss was accepted, as its whole log may be committed', 1, []],
+    ['is deleted despite unacknowledged entries if it was synced after the accepted loss', 0, [0]],
   ])('%s', (_what, epoch, dropped) => {
     const a = leftOut(1);
     a.compared('', [{ partition: 0, epoch }]);
@@ -68,7 +68,7 @@ describe('a replica that the ring leaves out', () => {
     expect(a.dropped).toEqual(dropped);
   });
 
-  it('is compared by its primary with the log there', () => {
+  it('has its log compared by the primary', () => {
     const a = new ScriptedWorker({ lastSeq: 3, tail: [...log], commitSeq: 3 });
     a.serve(2);
     a.worker.peerConnected({ id: 'd', storeId: 'store-d', bootCount: 1, runId: 'run-d' });
@@ -83,14 +83,14 @@ describe('a replica that the ring leaves out', () => {
     expect(ask(1, 5, [1])).toEqual([]);
   });
 
-  it('would go at once without the rule', () => {
+  it('is deleted immediately when delete-by-order is disabled', () => {
     breakRule('delete-by-order');
     expect(leftOut().dropped).toEqual([0]);
   });
 });
 
 describe('entries that are known to be committed', () => {
-  /** The leader of epoch 2 has only the first of them. */
+  /** Syncs a follower with the leader of epoch 2, which has only the first of its three entries. */
   function cut(commitSeq: number): ScriptedWorker {
     const a = new ScriptedWorker({ lastSeq: 3, tail: [...log], commitSeq });
     a.from('b', a.appendMessage({ epoch: 2, previousSeq: 1, commitSeq: 1 }));
@@ -102,12 +102,12 @@ describe('entries that are known to be committed', () => {
     return a;
   }
 
-  it('are kept, without a vote, when their leader has lost them', () => {
+  it('are kept, and the replica does not vote, when the leader has lost them', () => {
     expect(cut(3).replica.log).toMatchObject({ syncedEpoch: 1, lastSeq: 3 });
     expect(cut(1).replica.log).toMatchObject({ syncedEpoch: 2, lastSeq: 1 });
   });
 
-  it('are not replaced by a copy either', () => {
+  it('are not replaced by a snapshot transfer', () => {
     const a = new ScriptedWorker({ lastSeq: 3, tail: [...log], commitSeq: 3 });
     a.from('b', a.appendMessage({ epoch: 2, previousSeq: 9, commitSeq: 9 }));
     a.settle();
@@ -117,7 +117,7 @@ describe('entries that are known to be committed', () => {
     expect(a.replica.log).toMatchObject({ syncedEpoch: 1, lastSeq: 3 });
   });
 
-  it('would be cut without the rule', () => {
+  it('are truncated when committed-never-cut is disabled', () => {
     breakRule('committed-never-cut');
     expect(cut(3).replica.log).toMatchObject({ syncedEpoch: 2, lastSeq: 1 });
   });

@@ -13,7 +13,7 @@ function ask(a: ScriptedWorker, step: 'hold' | 'letGo', requestId = 1): void {
   if (step === 'letGo') a.pass(defaultLimits.tickMs);
 }
 
-/** A primary with a lease of b that holds its writes; one entry is committed. */
+/** Creates a primary with a read lease from `b`, one committed entry, and writes paused. */
 function holding(): ScriptedWorker {
   const a = new ScriptedWorker();
   a.serve(2);
@@ -26,8 +26,8 @@ function holding(): ScriptedWorker {
 
 const position = { partition: 0, epoch: 2, seq: 1 };
 
-describe('a primary that is asked for a mark', () => {
-  it('numbers no write until it is let go, and vouches for what it told', () => {
+describe('a primary that takes part in a consistent cut', () => {
+  it('appends no writes until it is released, then confirms the position it reported', () => {
     const a = holding();
     expect(a.marks).toEqual([
       { type: 'mark', requestId: 1, step: 'held', refused: '', positions: [position] },
@@ -42,11 +42,11 @@ describe('a primary that is asked for a mark', () => {
     expect(outcomes).toMatchObject([{ type: 'applied', version: { epoch: 2, seq: 2 } }]);
   });
 
-  it('answers reads meanwhile', () => {
+  it('serves reads while writes are paused', () => {
     expect(holding().ask('before')).toMatchObject([{ type: 'found' }]);
   });
 
-  it('goes on by itself after a moment, and then vouches for nothing', () => {
+  it('resumes writes after a timeout, and then does not confirm the cut', () => {
     const a = holding();
     a.write('meanwhile');
     a.pass(markHoldMs + defaultLimits.tickMs);
@@ -69,7 +69,7 @@ describe('a primary that is asked for a mark', () => {
     expect(a.marks.at(-1)).toMatchObject({ step: 'vouched', refused: 'it had to let its writes go' });
   });
 
-  it('vouches for nothing where it may not answer a read either', () => {
+  it('does not confirm the cut when it could not serve a linearizable read', () => {
     const a = new ScriptedWorker();
     a.serve(2);
     ask(a, 'hold');
@@ -81,7 +81,7 @@ describe('a primary that is asked for a mark', () => {
     expect(a.marks.at(-1)).toMatchObject({ step: 'vouched', refused: 'too few replicas answer' });
   });
 
-  it('waits until what it told is committed', () => {
+  it('confirms the cut only once the reported position is committed', () => {
     const a = new ScriptedWorker();
     a.serve(2);
     a.from('b', { ...a.ackMessage(2, 0), leaseMs });
@@ -96,14 +96,14 @@ describe('a primary that is asked for a mark', () => {
     expect(a.marks.at(-1)).toMatchObject({ step: 'vouched', refused: '', positions: [position] });
   });
 
-  it('holds for one mark at a time', () => {
+  it('rejects a second cut while one is in progress', () => {
     const a = holding();
     ask(a, 'hold', 2);
     expect(a.marks.at(-1)).toMatchObject({ requestId: 2, step: 'held' });
     expect(a.marks.at(-1)?.refused).not.toBe('');
   });
 
-  it('would vouch without the right to read, without the rule', () => {
+  it('confirms the cut without a read lease when mark-needs-lease is disabled', () => {
     breakRule('mark-needs-lease');
     const a = new ScriptedWorker();
     a.serve(2);
@@ -114,7 +114,7 @@ describe('a primary that is asked for a mark', () => {
     expect(a.marks.at(-1)).toMatchObject({ step: 'vouched', refused: '' });
   });
 
-  it('would vouch for what it let go, without the rule', () => {
+  it('confirms the cut after the pause timed out when mark-needs-hold is disabled', () => {
     breakRule('mark-needs-hold');
     const a = holding();
     a.pass(markHoldMs + defaultLimits.tickMs);

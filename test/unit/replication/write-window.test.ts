@@ -1,11 +1,14 @@
-/** How much may be under way follows what disks and peers take. */
+/** Checks that the limit on in-flight write bytes adapts to disk and peer throughput. */
 import { describe, expect, it } from '@jest/globals';
 import { WriteWindow } from '../../../core/replication/primary/write-window.js';
 
 const valueBytes = 1024 * 1024;
 const targetMs = 250;
 
-/** Steady load of a pipeline that takes so many values a second: how many are under way after a while. */
+/**
+ * Saturates a pipeline that commits `valuesPerSecond` and returns the number of writes in flight after a
+ * minute.
+ */
 function underWayAt(valuesPerSecond: number): number {
   const window = new WriteWindow(targetMs);
   const underWay: number[] = [];
@@ -27,7 +30,7 @@ function underWayAt(valuesPerSecond: number): number {
 }
 
 describe('the window for large writes', () => {
-  it('holds what is committed in time: little on slow disks, much on quick ones', () => {
+  it('converges on the amount that commits within the target latency', () => {
     for (const valuesPerSecond of [20, 40, 100]) {
       const inTime = (valuesPerSecond * targetMs) / 1_000;
       const underWay = underWayAt(valuesPerSecond);
@@ -36,7 +39,7 @@ describe('the window for large writes', () => {
     }
   });
 
-  it('lets one through, however slow the disks are and however large it is', () => {
+  it('always admits one write, regardless of its size and the disk speed', () => {
     expect(underWayAt(0.5)).toBeGreaterThan(0);
     const window = new WriteWindow(targetMs);
     expect(window.hasRoomFor(100 * valueBytes)).toBe(true);
@@ -46,7 +49,7 @@ describe('the window for large writes', () => {
     expect(window.hasRoomFor(valueBytes)).toBe(true);
   });
 
-  it('shrinks once for those that were late together, and begins anew after a rest', () => {
+  it('shrinks once per group of late commits, and resets after an idle period', () => {
     const window = new WriteWindow(targetMs);
     const roomAt = (now: number) => {
       let count = 0;

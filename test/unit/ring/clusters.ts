@@ -1,4 +1,4 @@
-/** Clusters of 3 to 100 workers for the properties of the ring, and what can be counted of a placement. */
+/** Generators of clusters with 3 to 100 workers, and placement statistics, for property tests of the ring. */
 import fc from 'fast-check';
 import type { PartitionPlacement, PlacementMember } from '../../../core/ring/placement.js';
 import type { WorkerId } from '../../../core/ring/ring-record.js';
@@ -16,7 +16,7 @@ export function membersIn(zones: readonly number[]): PlacementMember[] {
 const partitionCounts = fc.constantFrom(16, 32, 64, 128, 256, 512, 1024);
 const workerCounts = fc.integer({ min: 3, max: 100 });
 
-/** Zones of nearly equal size, from one for all workers to one for each. */
+/** Clusters with zones of nearly equal size, from a single zone to one zone per worker. */
 export const evenClusters: fc.Arbitrary<Cluster> = fc
   .record({
     workers: workerCounts,
@@ -29,7 +29,7 @@ export const evenClusters: fc.Arbitrary<Cluster> = fc
     members: membersIn(Array.from({ length: workers }, (_, index) => index % zones)),
   }));
 
-/** Zones of any size, also far too small for what they should hold. */
+/** Clusters with zones of arbitrary size, including zones far too small for their share of replicas. */
 export const unevenClusters: fc.Arbitrary<Cluster> = fc
   .record({
     zones: fc.array(fc.integer({ min: 0, max: 5 }), { minLength: 3, maxLength: 100, size: 'max' }),
@@ -38,7 +38,7 @@ export const unevenClusters: fc.Arbitrary<Cluster> = fc
   })
   .map(({ zones, ...rest }) => ({ ...rest, members: membersIn(zones) }));
 
-/** A placement in the form in which the next plan takes it. */
+/** Converts a placement to the planner's input format: the voters of each partition, primary first. */
 export function asCurrent(placement: readonly PartitionPlacement[]): WorkerId[][] {
   return placement.map(({ voters, primary }) => [primary, ...voters.filter((voter) => voter !== primary)]);
 }
@@ -57,7 +57,7 @@ export function countBy<Key>(keys: readonly Key[]): Map<Key, number> {
   return counts;
 }
 
-/** Replicas that stand on a worker now and did not before: what has to be copied. */
+/** Returns the number of replicas assigned to a new worker, each of which needs a snapshot transfer. */
 export function countMoved(
   before: readonly PartitionPlacement[],
   after: readonly PartitionPlacement[],
@@ -68,7 +68,7 @@ export function countMoved(
   }, 0);
 }
 
-/** Replicas beyond the first of their partition in their zone. */
+/** Returns the number of replicas that share a zone with an earlier replica of the same partition. */
 export function countSharingZone(
   placement: readonly PartitionPlacement[],
   members: readonly PlacementMember[],

@@ -1,4 +1,4 @@
-/** Orders of preference that are worked out piece by piece are the same as those worked out at once. */
+/** Checks that lazily computed preference lists match those computed in full. */
 import { describe, expect, it } from '@jest/globals';
 import { HashRing } from '../../../core/ring/hash-ring.js';
 import type { Preference } from '../../../core/ring/hash-ring.js';
@@ -14,8 +14,8 @@ function wholeOrder(preference: Preference): number[] {
   return order;
 }
 
-describe('the order of preference of an arc', () => {
-  it.each([1, 2, 15, 16, 17, 64, 65, 300])('names each of %i workers once and then ends', (workers) => {
+describe('the preference list of a partition', () => {
+  it.each([1, 2, 15, 16, 17, 64, 65, 300])('lists each of %i workers exactly once', (workers) => {
     const preference = new HashRing(idsOf(workers)).preference(3, partitionCount);
     const order = wholeOrder(preference);
     expect(order).toHaveLength(workers);
@@ -24,7 +24,7 @@ describe('the order of preference of an arc', () => {
     expect(preference.at(workers + 1_000)).toBeUndefined();
   });
 
-  it('does not depend on where somebody looks first, nor on who looks at another meanwhile', () => {
+  it('does not depend on access order or on interleaved access to another list', () => {
     const ring = new HashRing(idsOf(100));
     const [first, second] = [5, 6].map((partition) => wholeOrder(ring.preference(partition, partitionCount)));
     const [jumping, other] = [5, 6].map((partition) => ring.preference(partition, partitionCount));
@@ -34,7 +34,7 @@ describe('the order of preference of an arc', () => {
     }
   });
 
-  it('changes by one worker more only where that one comes in', () => {
+  it('keeps the relative order of existing workers when one is added', () => {
     const before = new HashRing(idsOf(50));
     const after = new HashRing(idsOf(51));
     for (let partition = 0; partition < partitionCount; partition += 1) {

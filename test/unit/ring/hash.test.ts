@@ -1,4 +1,7 @@
-/** The key hash: published values, tags, the arcs, and how evenly keys fall that look like those in use. */
+/**
+ * Tests the key hash: published test vectors, hash tags, partition mapping, and the distribution of realistic
+ * keys.
+ */
 import { describe, expect, it } from '@jest/globals';
 import fc from 'fast-check';
 import { AssertionError } from '../../../core/assert.js';
@@ -12,7 +15,7 @@ function hex(bytes: Uint8Array, seed = 0): string {
 }
 
 describe('hashBytes', () => {
-  // The first half of MurmurHash3_x86_128 as Peter Scott's C port, murmurHash3.js and mmh3 publish it.
+  // The first 64 bits of MurmurHash3_x86_128, as published by Peter Scott's C port, murmurHash3.js and mmh3.
   it.each([
     ['', 0, '0000000000000000'],
     ['', 1, '88c4adec54d201b9'],
@@ -22,15 +25,15 @@ describe('hashBytes', () => {
     ['xxxxxxxxxxxxxxxxxxxxxxxxxxxx', 123, '5e40bab278825a16'],
     ['The quick brown fox jumps over the lazy dog', 0, '2f1583c3ecee2c67'],
     ["I will not buy this tobacconist's, it is scratched.", 0, '9b5b7ba2ef3f7866'],
-  ])('gives the published value of %j with seed %d', (text, seed, expected) => {
+  ])('matches the test vector for %j with seed %d', (text, seed, expected) => {
     expect(hex(bytesOf(text), seed)).toBe(expected);
   });
 
-  it('gives the published value of all bytes from 0 to 255', () => {
+  it('matches the test vector for bytes 0 to 255', () => {
     expect(hex(Uint8Array.from({ length: 256 }, (_, index) => index))).toBe('2c56c88fdb4503df');
   });
 
-  it('hashes a range as it hashes a copy of the range', () => {
+  it('gives the same hash for a byte range and a copy of it', () => {
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 80 }), fc.nat(80), fc.nat(80), (bytes, a, b) => {
         const start = Math.min(a, bytes.length);
@@ -41,7 +44,7 @@ describe('hashBytes', () => {
   });
 });
 
-describe('a tag', () => {
+describe('the hash tag', () => {
   it.each([
     ['{user:1}', 'user:1'],
     ['{user:1}:name', 'user:1'],
@@ -59,7 +62,7 @@ describe('a tag', () => {
     expect(hashKey(bytesOf(key))).toEqual(hashBytes(bytesOf(hashed)));
   });
 
-  it('keeps all keys with it in one partition', () => {
+  it('maps all keys that share it to one partition', () => {
     fc.assert(
       fc.property(
         fc.stringMatching(/^[^{}]+$/),
@@ -74,7 +77,7 @@ describe('a tag', () => {
 });
 
 describe('partitionOf', () => {
-  it('takes the top bits of the hash', () => {
+  it('uses the top bits of the hash', () => {
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 64 }), fc.integer({ min: 0, max: 16 }), (key, bits) => {
         const binary = hashKey(key).high.toString(2).padStart(32, '0');
@@ -83,19 +86,19 @@ describe('partitionOf', () => {
     );
   });
 
-  it.each([0, 3, -2, 1.5, 131_072, Number.NaN])('refuses %d partitions', (count) => {
+  it.each([0, 3, -2, 1.5, 131_072, Number.NaN])('rejects a partition count of %d', (count) => {
     expect(isPartitionCount(count)).toBe(false);
     expect(() => partitionOf(bytesOf('key'), count)).toThrow(AssertionError);
   });
 
-  // 256 arcs, 100,000 keys: chi-squared has mean 255 and deviation 22.6; 400 is more than six deviations
-  // away.
+  // With 256 partitions and 100,000 keys, chi-squared has mean 255 and standard deviation 22.6, so 400 is
+  // more than six standard deviations above the mean.
   it.each([
     ['numbers', (index: number) => `${index}`],
     ['padded numbers', (index: number) => `user:${index.toString().padStart(18, '0')}`],
     ['paths', (index: number) => `/registry/pods/namespace-${index % 100}/pod-${index}`],
     ['equal endings', (index: number) => `${index.toString(36)}-aaaaaaaaaaaaaaaa`],
-  ])('spreads %s evenly', (_, keyAt) => {
+  ])('distributes %s evenly', (_, keyAt) => {
     const keys = 100_000;
     const counts = new Array<number>(256).fill(0);
     for (let index = 0; index < keys; index += 1) {

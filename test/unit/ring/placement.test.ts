@@ -1,6 +1,6 @@
 /**
- * The promises of a placement, from 3 to 100 workers: validity, load bounds, zones, little movement,
- * determinism.
+ * Property tests of replica placement for 3 to 100 workers: validity, load limits, zone spread, minimal
+ * movement and determinism.
  */
 import { describe, expect, it } from '@jest/globals';
 import fc from 'fast-check';
@@ -20,16 +20,21 @@ import {
 } from './clusters.js';
 
 const movementBound = 1.3;
-/** Where several zones have hardly more workers than replicas, keeping zones apart moves more. */
+/**
+ * Limit for multi-zone clusters with few workers per replica, where zone separation requires more movement.
+ */
 const tightMovementBound = 1.6;
 const slow = 120_000;
 
-/** ceil(1.10 × mean), in whole numbers because 1.1 × 10 is not 11 in floating point. */
+/** Returns ceil(1.10 × mean), computed with integers to avoid floating-point rounding errors. */
 function bound(total: number, workers: number): number {
   return Math.ceil((11 * total) / (10 * workers));
 }
 
-/** As {@link bound} where the zones have room; else what they need, up to twice the mean. */
+/**
+ * Returns the replica limit per worker: {@link bound}, raised as far as zone separation requires, up to twice
+ * the mean.
+ */
 function boundOfReplicas(cluster: Cluster): number {
   const voters = votersPerPartition(cluster);
   const total = voters * cluster.partitionCount;
@@ -83,7 +88,7 @@ function leave(cluster: Cluster, index: number): { rest: Cluster; id: string } {
 
 describe('a new placement', () => {
   it(
-    'is valid and within its bounds, with zones of equal size',
+    'is valid and within the load limits with zones of equal size',
     () => {
       fc.assert(fc.property(evenClusters, (cluster) => expectValid(planPlacement(cluster), cluster)));
     },
@@ -91,7 +96,7 @@ describe('a new placement', () => {
   );
 
   it(
-    'is valid and within its bounds, with zones of any size',
+    'is valid and within the load limits with zones of any size',
     () => {
       fc.assert(fc.property(unevenClusters, (cluster) => expectValid(planPlacement(cluster), cluster)));
     },
@@ -99,7 +104,7 @@ describe('a new placement', () => {
   );
 
   it(
-    'has no more replicas that share a zone than the zones make necessary',
+    'puts replicas of a partition in the same zone only when unavoidable',
     () => {
       fc.assert(
         fc.property(fc.oneof(evenClusters, unevenClusters), (cluster) => {
@@ -120,12 +125,12 @@ describe('a new placement', () => {
     slow,
   );
 
-  it('loses no quorum with any one of three nodes that four or five workers are on', () => {
+  it('keeps replicas in distinct zones with four or five workers in three zones', () => {
     const cluster = { members: membersIn([0, 1, 2, 2]), partitionCount: 256, replicationFactor: 3 };
     expect(countSharingZone(planPlacement(cluster), cluster.members)).toBe(0);
     const five = { ...cluster, members: membersIn([0, 0, 1, 2, 2]) };
     expect(countSharingZone(planPlacement(five), five.members)).toBe(0);
-    // One of the pair left with its zone, and has come back into it.
+    // One worker had a zone of its own and has moved back into the shared zone.
     const apart = { ...cluster, members: membersIn([0, 1, 2, 3]) };
     const current = planPlacement(apart).map(({ voters, primary }) => [
       primary,
@@ -135,7 +140,7 @@ describe('a new placement', () => {
     expect(countSharingZone(again, cluster.members)).toBe(0);
   });
 
-  it('halves as well as it can where there are fewer zones than replicas', () => {
+  it('uses both zones for every partition when there are three replicas and two zones', () => {
     const cluster = { members: membersIn([0, 1, 0, 1, 0, 1]), partitionCount: 256, replicationFactor: 3 };
     expect(countSharingZone(planPlacement(cluster), cluster.members)).toBe(256);
   });
@@ -176,7 +181,7 @@ describe('a new placement', () => {
     slow,
   );
 
-  it('follows the ring: workers come first for different partitions, by their names', () => {
+  it('depends on the worker names through the hash ring', () => {
     const placement = planPlacement({
       members: membersIn([0, 1, 2, 3]),
       partitionCount: 16,
@@ -190,12 +195,12 @@ describe('a new placement', () => {
     );
   });
 
-  it('has all workers everywhere where there are too few', () => {
+  it('puts every partition on all workers when there are fewer workers than replicas', () => {
     const placement = planPlacement({ members: membersIn([0, 0]), partitionCount: 16, replicationFactor: 3 });
     for (const { voters } of placement) expect([...voters].sort()).toEqual(['worker-0', 'worker-1']);
   });
 
-  it('refuses what is no cluster', () => {
+  it('rejects invalid input', () => {
     const request = { members: membersIn([0, 1, 2]), partitionCount: 16, replicationFactor: 3 };
     expect(() => planPlacement({ ...request, members: [] })).toThrow(AssertionError);
     expect(() => planPlacement({ ...request, members: membersIn([0, 0]).concat(membersIn([0])) })).toThrow(
@@ -206,9 +211,9 @@ describe('a new placement', () => {
   });
 });
 
-describe('a placement that goes on from another', () => {
+describe('a placement derived from the current one', () => {
   it(
-    'changes nothing where nothing has changed',
+    'moves nothing when the input is unchanged',
     () => {
       fc.assert(
         fc.property(fc.oneof(evenClusters, unevenClusters), (cluster) => {
@@ -223,7 +228,7 @@ describe('a placement that goes on from another', () => {
   );
 
   it(
-    'moves at most 1.3 times the share of a worker that joins, and gives it a share',
+    'gives a new worker its share and moves at most 1.3 times that share',
     () => {
       fc.assert(
         fc.property(evenClusters, (cluster) => {
@@ -236,7 +241,7 @@ describe('a placement that goes on from another', () => {
           fc.pre(votersPerPartition(grown) === votersPerPartition(cluster));
           expect(countMoved(before, after)).toBeLessThanOrEqual(Math.ceil(movementBoundOf(cluster) * share));
           const joined = grown.members.at(-1)?.id ?? '';
-          // The workers of its zone hold no more than what may stand in one zone.
+          // The workers of a zone together cannot exceed the per-zone replica limit.
           const zone = grown.members.at(-1)?.zone;
           const inZone = grown.members.filter((member) => member.zone === zone).length;
           const perZone = Math.ceil(
@@ -251,7 +256,7 @@ describe('a placement that goes on from another', () => {
   );
 
   it(
-    'moves at most 1.3 times what a worker held that leaves',
+    'moves at most 1.3 times the replicas of a departing worker',
     () => {
       fc.assert(
         fc.property(evenClusters, fc.nat(), (cluster, index) => {
@@ -269,7 +274,7 @@ describe('a placement that goes on from another', () => {
   );
 
   it(
-    'stays within its bounds through any history of joins, departures and moves between zones',
+    'stays within the load limits through any sequence of joins, departures and zone changes',
     () => {
       const change = fc.record({ kind: fc.constantFrom('join', 'leave', 'zone'), pick: fc.nat(99) });
       const history = fc.array(change, { minLength: 1, maxLength: 8 });
@@ -298,21 +303,22 @@ describe('a placement that goes on from another', () => {
     slow,
   );
 
-  it('keeps primaries where they are when a worker leaves that leads others', () => {
+  it('keeps most other primaries in place when a worker leaves', () => {
     const cluster = { members: membersIn([0, 1, 2, 0, 1, 2]), partitionCount: 256, replicationFactor: 3 };
     const before = planPlacement(cluster);
     const { rest, id } = leave(cluster, 2);
     const after = planPlacement({ ...rest, current: asCurrent(before) });
     const kept = before.filter(({ primary }, partition) => primary === after[partition]?.primary).length;
     const led = countPrimaries(before).get(id) ?? 0;
-    // Those of the worker that left must move; of the others at most a tenth, to keep the bound.
+    // The departing worker's primaries must move. At most a tenth of the others may move to meet the load
+    // limit.
     expect(kept).toBeGreaterThanOrEqual(Math.floor(0.9 * (256 - led)));
     for (const [partition, { primary, voters }] of before.entries()) {
       if (primary === id) expect(voters).toContain(after[partition]?.primary);
     }
   });
 
-  it('follows the replication factor up and down', () => {
+  it('adapts to a higher or lower replication factor', () => {
     const members = membersIn([0, 1, 2, 3, 4]);
     const three = planPlacement({ members, partitionCount: 64, replicationFactor: 3 });
     const current = asCurrent(three);
@@ -326,7 +332,7 @@ describe('a placement that goes on from another', () => {
     expect(countMoved(three, two)).toBe(0);
   });
 
-  it('spreads what shares a zone as soon as the zones have room', () => {
+  it('separates replicas that share a zone as soon as other zones have capacity', () => {
     const crowded = {
       members: membersIn([0, 0, 0, 0, 0, 1, 1, 2]),
       partitionCount: 64,

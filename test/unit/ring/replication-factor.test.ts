@@ -1,4 +1,4 @@
-/** The number of copies where nobody has chosen one. */
+/** Tests the default replication factor, which applies when none is configured. */
 import { describe, expect, it } from '@jest/globals';
 import { replicationFactorOf } from '../../../core/ring/replication-factor.js';
 
@@ -10,14 +10,15 @@ describe('the replication factor', () => {
     [4, 0, 3],
     [4, 1, 3],
     [9, 2, 3],
-    // Workers that go take no copies along, and what was once asked for beyond three ends with the choice.
+    // Removing workers does not lower the factor, but a configured factor above three lapses when it is
+    // unset.
     [1, 3, 3],
     [6, 5, 3],
-  ])('follows %i workers, from %i, to %i', (workers, before, expected) => {
+  ])('with %i workers changes from %i to %i', (workers, before, expected) => {
     expect(replicationFactorOf({ chosen: null, workers, before })).toBe(expected);
   });
 
-  it('is what somebody chose', () => {
+  it('is the configured value if there is one', () => {
     expect(replicationFactorOf({ chosen: 1, workers: 4, before: 3 })).toBe(1);
     expect(replicationFactorOf({ chosen: 5, workers: 4, before: 3 })).toBe(5);
   });

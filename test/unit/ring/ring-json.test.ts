@@ -1,4 +1,4 @@
-/** The ring record as text: what is written reads back equal, what is damaged is refused. */
+/** Tests the JSON form of the ring: round-tripping, and rejection of invalid input. */
 import { describe, expect, it } from '@jest/globals';
 import fc from 'fast-check';
 import { decodeRing, encodeRing } from '../../../core/protocol/ring-payload.js';
@@ -48,12 +48,12 @@ function partitionOf(copy: RingRecord, index = 0) {
 }
 
 describe('the ring as JSON', () => {
-  it('reads back what was written', () => {
+  it('round-trips', () => {
     expect(parseRing(formatRing(record))).toEqual(record);
     expect(formatRing(record).split('\n').length).toBeGreaterThan(10);
   });
 
-  it('takes a worker that is filled anew while its lost store is still a voter', () => {
+  it('accepts a worker as a learner while its lost local store is still a voter', () => {
     const text = changed((copy) => partitionOf(copy).learners.push({ id: 'b', storeId: 'new' }));
     expect(parseRing(text).partitions[0]?.learners).toContainEqual({ id: 'b', storeId: 'new' });
   });
@@ -91,7 +91,7 @@ describe('the ring as JSON', () => {
     expect(() => parseRing(formatRing(newer))).toThrow('a newer release wrote it');
   });
 
-  it('says what is wrong and where', () => {
+  it('reports the location and cause of a validation error', () => {
     const cases: [string, string | RegExp][] = [
       ['', 'the ring record is not JSON'],
       ['[]', 'ring is not an object'],
@@ -125,7 +125,7 @@ describe('the ring as JSON', () => {
     }
   });
 
-  it('refuses whatever JSON there may be in its place', () => {
+  it('throws only RingJsonError for arbitrary JSON', () => {
     fc.assert(
       fc.property(fc.json(), (text) => {
         expect(() => parseRing(text)).toThrow(RingJsonError);

@@ -25,8 +25,8 @@ function started() {
   return { timers, told, counts, known, events };
 }
 
-describe('events for people', () => {
-  it('tell a failover of many partitions in one sentence, and when all is well again', () => {
+describe('human-readable cluster events', () => {
+  it('summarize a failover of many partitions in one event, and report the recovery', () => {
     const { timers, told, counts, events } = started();
     counts.fullyReplicated = 32;
     events.note({ message: 'worker lost', fields: { worker: 'worker-2', evidence: 'connection refused' } });
@@ -51,7 +51,7 @@ describe('events for people', () => {
     expect(timers.count).toBe(0);
   });
 
-  it('tell long work in few sentences, without what differs in each', () => {
+  it('aggregate a long operation, omitting details that differ per partition', () => {
     const { timers, told, counts, events } = started();
     counts.fullyReplicated = 32;
     for (let partition = 0; partition < 8; partition += 1) {
@@ -63,7 +63,7 @@ describe('events for people', () => {
     expect(told).toContain('10000 Normal CopyBegun: Copies of 8 partitions go to worker-4: worker-2 is away');
   });
 
-  it('tell what led to the end before the end', () => {
+  it('report intermediate steps before the recovery', () => {
     const { timers, told, events } = started();
     events.note({ message: 'worker lost', fields: { worker: 'w', evidence: 'no answer' } });
     const fields = { kind: 'replace', count: 1, partitions: '1', tookMs: 5 };
@@ -76,7 +76,7 @@ describe('events for people', () => {
     ]);
   });
 
-  it('count nobody as lost before there is a ring, and stop looking where nothing is known', () => {
+  it('report no lost worker before a ring exists, and stop polling while the status is unknown', () => {
     const { timers, told, known, events } = started();
     known.counts = null;
     events.note({ message: 'worker lost', fields: { worker: 'worker-1', evidence: 'no answer' } });
@@ -87,8 +87,8 @@ describe('events for people', () => {
   });
 });
 
-describe('the log of events', () => {
-  it('keeps the newest and numbers them on', () => {
+describe('EventLog', () => {
+  it('keeps the latest events, with increasing IDs', () => {
     const timers = new ManualTimers();
     let changes = 0;
     const log = new EventLog(
@@ -103,7 +103,7 @@ describe('the log of events', () => {
     expect(all.at(-1)).toMatchObject({ id: 500 });
   });
 
-  it('puts before it what an earlier controller told, and numbers all anew for those who look', () => {
+  it('prepends the events of an earlier controller, and renumbers all events for clients', () => {
     const timers = new ManualTimers();
     const log = new EventLog(() => timers.wall());
     log.add('Normal', 'R', 'third');
@@ -120,7 +120,7 @@ describe('the log of events', () => {
     expect(ids[0]).toBeGreaterThan(known);
   });
 
-  it('takes from a file what is an event, and nothing else', () => {
+  it('loads only valid events from a file', () => {
     const event = { at: 5, severity: 'warning', reason: 'R', text: 'told' };
     expect(pastEventsOf([event, { ...event, at: 'now' }, { ...event, severity: 'loud' }, {}])).toEqual([
       event,

@@ -13,7 +13,7 @@ import { ProgressEstimate } from '../../../core/snapshot/progress-estimate.js';
 const start = 1_700_000_000_000 - (1_700_000_000_000 % slotMs);
 
 describe('the latency history', () => {
-  it('keeps the last slots, and nothing of what was in their place before', () => {
+  it('keeps only recent slots, and clears a slot before reusing it', () => {
     const history = new LatencyHistory();
     history.acknowledged(start, 1);
     history.acknowledged(start + 1, 1);
@@ -30,7 +30,7 @@ describe('the latency history', () => {
     ]);
   });
 
-  it('stays within its memory for any latency', () => {
+  it('maps any latency to a valid bucket', () => {
     for (const latency of [0, 0.01, 0.0625, 0.07, 1, 19_999, 1e9]) {
       const bucket = bucketOf(latency);
       expect(bucket).toBeGreaterThanOrEqual(0);
@@ -39,7 +39,7 @@ describe('the latency history', () => {
     expect(bucketOf(2)).toBeGreaterThan(bucketOf(1));
   });
 
-  it('tells quantiles of several workers within a tenth', () => {
+  it('computes quantiles across workers to within 10 percent', () => {
     const [a, b] = [new LatencyHistory(), new LatencyHistory()];
     for (let count = 1; count <= 1_000; count += 1) {
       (count % 2 === 0 ? a : b).acknowledged(start, count / 10);
@@ -57,8 +57,8 @@ describe('the latency history', () => {
   });
 });
 
-describe('the estimate of what is left', () => {
-  it('says nothing before something got done, then follows the speed', () => {
+describe('ProgressEstimate', () => {
+  it('returns null until there is progress, then extrapolates from the rate', () => {
     const estimate = new ProgressEstimate();
     expect(estimate.remainingMs(0, 100)).toBeNull();
     expect(estimate.remainingMs(2_000, 100)).toBeNull();
@@ -67,7 +67,7 @@ describe('the estimate of what is left', () => {
     expect(estimate.remainingMs(6_500, 0)).toBeNull();
   });
 
-  it('begins anew when there is more to do', () => {
+  it('resets when the remaining work increases', () => {
     const estimate = new ProgressEstimate();
     estimate.remainingMs(0, 10);
     expect(estimate.remainingMs(5_000, 5)).toBe(5_000);
@@ -76,7 +76,7 @@ describe('the estimate of what is left', () => {
     expect(estimate.remainingMs(9_100, 25)).toBe(4_000);
   });
 
-  it('forgets how fast it once was', () => {
+  it('discards old rate samples', () => {
     const estimate = new ProgressEstimate();
     estimate.remainingMs(0, 100);
     estimate.remainingMs(1_000, 50);

@@ -20,7 +20,7 @@ const slot = (number: number, writes: number): LatencySlot => ({
   p99: 2,
 });
 
-/** A history that grows at the end and is cut at the front, seen at two times. */
+/** Pairs of successive snapshots whose histories grow at the end and are truncated at the front. */
 const snapshots = fc
   .record({
     before: fc.array(fc.constantFrom('f1:0:0,1:', 'u2:1:0,1:2', 'F3:2:1,2:'), { maxLength: 12 }),
@@ -55,8 +55,8 @@ const snapshots = fc
     return [before, after];
   });
 
-describe('a change between two snapshots', () => {
-  it('leads from the first to the second', () => {
+describe('a snapshot delta', () => {
+  it('transforms the first snapshot into the second', () => {
     fc.assert(
       fc.property(snapshots, ([before, after]) => {
         const change = changeBetween(before, after);
@@ -66,7 +66,7 @@ describe('a change between two snapshots', () => {
     );
   });
 
-  it('says nothing of what is the same', () => {
+  it('omits unchanged fields', () => {
     const before = { ...emptySnapshot(), partitions: ['f1:0:0:', 'f1:1:1:'] };
     expect(changeBetween(before, { ...structuredClone(before), at: 99 })).toBeNull();
     const change = changeBetween(before, { ...before, at: 5, partitions: ['f1:0:0:', 'l1:1:1:'] });
@@ -74,7 +74,7 @@ describe('a change between two snapshots', () => {
   });
 });
 
-describe('a partition as text', () => {
+describe('the text form of a partition', () => {
   const index = fc.integer({ min: -1, max: 1_023 });
   const partition = fc.record({
     state: fc.constantFrom('unheard', 'full', 'under', 'leaderless', 'noQuorum', 'new'),
@@ -85,7 +85,7 @@ describe('a partition as text', () => {
     learners: fc.array(index, { maxLength: 2 }),
   });
 
-  it('is read back as it was', () => {
+  it('round-trips', () => {
     fc.assert(
       fc.property(partition, (snapshot) =>
         expect(parsePartition(formatPartition(snapshot))).toEqual(snapshot),

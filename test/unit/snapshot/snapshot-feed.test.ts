@@ -1,4 +1,4 @@
-/** The feed with time by hand: snapshots only while somebody looks, changes that can be continued, bounds. */
+/** Tests `SnapshotFeed` with manual timers: on-demand snapshots, resumable deltas and limits. */
 import { describe, expect, it } from '@jest/globals';
 import type { ControllerView } from '../../../core/control/status/controller-view.js';
 import { bucketOf, slotAt, slotMs } from '../../../core/snapshot/latency-history.js';
@@ -53,8 +53,8 @@ function setUp() {
   return { timers, scene, log, looks, feed, snapshot };
 }
 
-describe('the feed of snapshots', () => {
-  it('makes none while nobody looks, and stops when nobody looks any more', () => {
+describe('SnapshotFeed', () => {
+  it('takes snapshots only while it has subscribers', () => {
     const { timers, looks, feed } = setUp();
     timers.advance(60_000);
     expect(looks.count).toBe(0);
@@ -70,7 +70,7 @@ describe('the feed of snapshots', () => {
     expect(timers.count).toBe(0);
   });
 
-  it('leads a viewer from any snapshot it had to the newest', () => {
+  it('provides the deltas from an earlier snapshot to the latest', () => {
     const { timers, scene, log, feed, snapshot } = setUp();
     feed.watch(() => undefined);
     const first = feed.newest;
@@ -92,7 +92,7 @@ describe('the feed of snapshots', () => {
     expect(feed.changesAfter(feed.newest)).toEqual([]);
   });
 
-  it('says something now and then even if nothing changes', () => {
+  it('emits a delta periodically even if nothing changes', () => {
     const { timers, looks, feed } = setUp();
     looks.blind = true;
     feed.watch(() => undefined);
@@ -103,7 +103,7 @@ describe('the feed of snapshots', () => {
     expect(changes.length).toBeLessThanOrEqual(6);
   });
 
-  it('knows so many changes, none of another stream, and none from before it slept', () => {
+  it('cannot resume from an evicted or foreign ID, or one from before an idle period', () => {
     const { timers, feed, log } = setUp();
     const end = feed.watch(() => undefined);
     const first = feed.newest;
@@ -122,7 +122,7 @@ describe('the feed of snapshots', () => {
     expect(feed.changesAfter(recent)).toBeNull();
   });
 
-  it('shows who is active where another operator is, and what is awaited where nothing is there yet', () => {
+  it('reports the active operator while on standby, and what it waits for while starting', () => {
     const { timers, looks, feed, snapshot } = setUp();
     looks.blind = true;
     looks.active = 'the other';
@@ -137,7 +137,7 @@ describe('the feed of snapshots', () => {
   });
 });
 
-describe('what workers tell of the last minutes', () => {
+describe('recent worker activity', () => {
   const answer = (run: string, slot: number, writes: number) => ({
     worker: 'a',
     run,
@@ -146,7 +146,7 @@ describe('what workers tell of the last minutes', () => {
     disk: { usedBytes: 10, freeBytes: 90 },
   });
 
-  it('is added up over workers and runs, and stays when one is gone', async () => {
+  it('is summed over workers and boots, and retained when a worker disappears', async () => {
     const timers = new ManualTimers();
     const slot = slotAt(timers.wall());
     const answers = new Map<string, unknown>([
@@ -183,7 +183,7 @@ describe('what workers tell of the last minutes', () => {
     expect(activities.slots()).toEqual([]);
   });
 
-  it('is refused if it is not what a worker tells', () => {
+  it('is rejected if it is malformed', () => {
     const good = answer('run', 7, 1);
     expect(parseActivity(good)).toMatchObject({ run: 'run', disk: { used: 10, free: 90 } });
     expect(parseActivity({ ...good, disk: null })).toMatchObject({ disk: null });

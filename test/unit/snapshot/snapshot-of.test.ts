@@ -1,4 +1,4 @@
-/** The snapshot of one partition in the states that a person has to tell apart. */
+/** Tests the status snapshot of one partition in each state that an administrator needs to distinguish. */
 import { describe, expect, it } from '@jest/globals';
 import { snapshotOf } from '../../../core/control/status/snapshot-of.js';
 import type { ControlSnapshot } from '../../../core/control/status/snapshot-of.js';
@@ -38,7 +38,7 @@ function stateOf(snapshot: ControlSnapshot): string {
 }
 
 describe('the snapshot of a partition', () => {
-  it('is full where all is well', () => {
+  it('is fully replicated in a healthy cluster', () => {
     const snapshot = seen();
     expect(parsePartition(snapshot.partitions[0] ?? '')).toEqual({
       ...{ state: 'full', moving: false, epoch: 5, primary: 0, voters: [0, 1, 2], learners: [] },
@@ -59,7 +59,7 @@ describe('the snapshot of a partition', () => {
     expect(snapshot.workers.map(({ state }) => state)).toEqual(['lost', 'ready', 'ready', 'ready']);
   });
 
-  it('raises no alarm while a primary has had no time to tell that it serves', () => {
+  it('is not leaderless before a new primary has had time to report that it is serving', () => {
     const quiet = (aboutToServe: boolean, isLost = false) =>
       seen((scene) => {
         scene.facts('a').replicas.set(0, report(false));
@@ -71,7 +71,7 @@ describe('the snapshot of a partition', () => {
     ]);
   });
 
-  it('is under-replicated without a backup, which is replaced after a while', () => {
+  it('is under-replicated while a follower is down, and shows the time until replacement', () => {
     const snapshot = seen((scene) => scene.dead('b', 10_000));
     expect(stateOf(snapshot)).toBe('under');
     expect(snapshot.head.condition).toBe('repairing');
@@ -81,7 +81,7 @@ describe('the snapshot of a partition', () => {
     ]);
   });
 
-  it('says when nobody could take the place of a lost worker', () => {
+  it('shows no replacement time when no worker can replace a dead one', () => {
     const snapshot = seen((scene) => {
       scene.dead('b', 10_000);
       scene.dead('d', 10_000);
@@ -89,7 +89,7 @@ describe('the snapshot of a partition', () => {
     expect(snapshot.works).toMatchObject([{ kind: 'absence', worker: 'b', remainingMs: null }]);
   });
 
-  it('is without quorum when most of its voters are gone', () => {
+  it('is without quorum when a majority of its voters is down', () => {
     const snapshot = seen((scene) => {
       scene.dead('a', 1);
       scene.dead('b', 1);
@@ -98,7 +98,7 @@ describe('the snapshot of a partition', () => {
     expect(snapshot.head).toMatchObject({ condition: 'unavailable', phase: '1 partition without quorum' });
   });
 
-  it('is without quorum when enough of its voters are there, and none may lead it', () => {
+  it('is without quorum when enough voters are up but none can be the leader', () => {
     const snapshot = seen((scene) => {
       scene.dead('a', 20_000);
       scene.unserved = 'their disks lost what they had acknowledged';
@@ -110,7 +110,7 @@ describe('the snapshot of a partition', () => {
     });
   });
 
-  it('is not well with fewer than three copies, even if no more were asked for', () => {
+  it('is flagged with fewer than three replicas, even if that is the configured number', () => {
     const snapshot = seen((scene) => {
       scene.replicationFactor = 2;
       scene.partition.voters.pop();
@@ -121,7 +121,7 @@ describe('the snapshot of a partition', () => {
     });
   });
 
-  it('raises no alarm while the workers have not reported to a new controller yet', () => {
+  it('raises no alarm before the workers have reported to a new controller', () => {
     const snapshot = seen((scene) => {
       for (const facts of scene.workers.all()) Object.assign(facts, { liveness: 'unknown', storeId: '' });
     });
@@ -134,7 +134,7 @@ describe('the snapshot of a partition', () => {
     expect(stateOf(partly)).toBe('unheard');
   });
 
-  it('shows how far a copy has come, and who lags', () => {
+  it('shows snapshot transfer progress and replication lag', () => {
     const snapshot = seen((scene) => {
       scene.learner('d', 'sd', false);
       const followers = scene.facts('a').replicas.get(0)?.followers ?? [];
@@ -154,7 +154,7 @@ describe('the snapshot of a partition', () => {
 });
 
 describe('the snapshot without a ring', () => {
-  it('says what is awaited, or why nothing is done', () => {
+  it('reports what the controller is waiting for, or why it has halted', () => {
     const scene = new Scene();
     const bare = { record: null, view: null };
     const waiting = snapshotOf(sightOf(scene, { ...bare, awaited: 'a majority of the workers' }));

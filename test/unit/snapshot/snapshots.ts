@@ -1,4 +1,4 @@
-/** Snapshots for tests, with nothing in them. */
+/** Fixture: an empty cluster snapshot. */
 import type { ClusterSnapshot } from '../../../core/snapshot/cluster-snapshot.js';
 
 export function emptySnapshot(): ClusterSnapshot {
