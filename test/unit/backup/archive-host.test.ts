@@ -1,4 +1,7 @@
-/** What a worker tells of a backup whose child has ended: nobody else can tell the controller. */
+/**
+ * Tests how a worker reports the failure of its archiver child process, which the controller cannot detect
+ * itself.
+ */
 import { describe, expect, it } from '@jest/globals';
 import type { BackupOrderOf, BackupReport } from '../../../core/backup/backup-message.js';
 import type { Replica } from '../../../core/replication/state/replica.js';
@@ -47,8 +50,8 @@ class Scene {
   }
 }
 
-describe('partitions that a worker is to archive', () => {
-  it('are all given back when its child ends, those too that it had not begun with', () => {
+describe('partitions assigned to a worker for backup', () => {
+  it('are all reported as lost when the child process exits, including those not yet started', () => {
     const scene = new Scene();
     scene.archive('r', [0, 1, 2]);
     scene.children[0]?.told({ type: 'follow', partition: 0 });
@@ -57,7 +60,7 @@ describe('partitions that a worker is to archive', () => {
     scene.end('r');
   });
 
-  it('get another child after one that could not begin', () => {
+  it('get a new child process after the first one fails to start', () => {
     const scene = new Scene();
     scene.archive('r', [0]);
     scene.children[0]?.told({ type: 'failed', reason: 'no target' });
@@ -67,7 +70,7 @@ describe('partitions that a worker is to archive', () => {
     scene.end('r');
   });
 
-  it('are refused at once where too many backups are being made', () => {
+  it('are rejected immediately when too many backups are running', () => {
     const scene = new Scene();
     const runs = ['a', 'b', 'c', 'd'];
     for (const run of runs) scene.archive(run, [0]);

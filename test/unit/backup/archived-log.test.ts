@@ -1,4 +1,4 @@
-/** The archived log of a controller: it needs a backup to lead on from, and says how far behind it is. */
+/** Tests the controller's log archive: its need for a base backup, and the lag that it reports. */
 import { expect, it } from '@jest/globals';
 import type { BackupSummary } from '../../../core/backup/backup-message.js';
 import type { BackupProgress } from '../../../core/backup/backup-run.js';
@@ -97,7 +97,7 @@ class Story {
   }
 }
 
-it('has a backup made where there is none that it leads on from, and then no more', () => {
+it('starts a base backup only if the log archive has none', () => {
   const story = new Story();
   story.goOn(10);
   expect(story.logs.marks).toEqual([]);
@@ -115,7 +115,7 @@ it('has a backup made where there is none that it leads on from, and then no mor
   });
 });
 
-it('tells how much would be lost, also while nothing can be stored', () => {
+it('reports the recovery point lag, even while no restore point can be written', () => {
   const story = new Story();
   expect(story.measured.lagMs(story.timers.wall())).toBe(0);
   story.withBase();
@@ -125,7 +125,7 @@ it('tells how much would be lost, also while nothing can be stored', () => {
   expect(story.measured.lagMs(story.timers.wall())).toBeGreaterThan(390_000);
 });
 
-it('is whole again by itself after a day without its target', () => {
+it('recovers automatically after the target was unreachable for a day', () => {
   const story = new Story();
   story.log.want(wish);
   story.goOn(10);
@@ -151,17 +151,17 @@ it('is whole again by itself after a day without its target', () => {
     write();
     story.goOn(60);
   }
-  // The marks after the gap are not restorable until the new base backup completes.
+  // Restore points after the gap are not usable until the new base backup completes.
   expect(story.lagMs).toBeGreaterThan(23 * 3_600_000);
   story.completeBackup('second');
   expect(story.lagMs).toBeLessThan(65_000);
   expect(story.logs.fault()).toBe('');
-  // The gap is told of, and another backup was made for what comes after it.
+  // The gap is reported, and a new base backup was taken for the log after it.
   expect(story.measured.gaps).toBeGreaterThan(0);
   expect(story.begun).toBe(2);
 });
 
-it('leaves what workers have to the next controller, and ends it when nobody wants it', () => {
+it('leaves workers archiving when the controller stops, and stops them when it is disabled', () => {
   const story = new Story();
   story.log.want(wish);
   story.goOn(10);
@@ -184,7 +184,7 @@ it('keeps the latest restore point younger than the interval', () => {
   expect(Math.max(...ages)).toBeLessThan(wish.everyMs);
 });
 
-it('does not count marks without a base backup as restore points', () => {
+it('does not count restore points that have no base backup', () => {
   const story = new Story();
   story.log.want(wish);
   story.goOn(300);

@@ -1,6 +1,6 @@
 /**
- * Workers that make a backup, as a controller sees them: they are lost and come back, forget what they had,
- * and answer late. What they write is kept as positions, so that a test can say whether a backup is whole.
+ * Fake workers that take part in a backup. They can disconnect, lose their state and respond late. Their
+ * files are modeled as log positions, so that a test can check whether a backup is complete.
  */
 import type { BackupOrder, BackupReport } from '../../../core/backup/backup-message.js';
 import type { SentOrder } from '../../../core/backup/backup-run.js';
@@ -14,7 +14,7 @@ import type { PartitionRecord, RingRecord, WorkerId } from '../../../core/ring/r
 const epoch = 5;
 const storeOf = (id: WorkerId) => ({ id, storeId: `store-${id}` });
 
-/** Each partition has three of the workers, the first of them as its primary. */
+/** Builds a ring in which each partition has three voters, the first of which is the primary. */
 export function ringAcross(workers: readonly WorkerId[], partitionCount: number): RingRecord {
   const partitions = Array.from({ length: partitionCount }, (_, index): PartitionRecord => {
     const voters = [0, 1, 2].map((step) => storeOf(workers[(index + step) % workers.length] ?? ''));
@@ -25,6 +25,7 @@ export function ringAcross(workers: readonly WorkerId[], partitionCount: number)
   return { formatVersion: 2, clusterId: 'c', ...counts, members: {}, partitions };
 }
 
+/** Builds the controller's state for `record`, with all workers connected and all replicas in sync. */
 export function factsOf(record: RingRecord, workers: readonly WorkerId[]): SourceFacts {
   const directory = new WorkerDirectory();
   for (const id of workers) {
@@ -59,7 +60,7 @@ interface Range {
 }
 
 export class ArchivingWorker {
-  /** By partition: the first position that it was sent. Empty where it knows of no backup. */
+  /** By partition, the position after which the next tail file starts. Empty if no backup is in progress. */
   private readonly followed = new Map<number, number>();
   private readonly files: BackupFile[] = [];
   private readonly orders: BackupOrder[] = [];
@@ -74,7 +75,7 @@ export class ArchivingWorker {
     this.orders.push(order);
   }
 
-  /** Its stream has ended. */
+  /** Discards all state, as when the connection to the controller closes. */
   forget(): void {
     this.followed.clear();
     this.files.length = 0;
@@ -82,14 +83,14 @@ export class ArchivingWorker {
     this.reports = [];
   }
 
-  /** Its target is away: it can write nothing. */
+  /** Fails all pending archive commands, as when the target is unreachable. */
   fail(): void {
     for (const order of this.orders.splice(0))
       if (order.type === 'archive')
         this.reports.push({ type: 'lost', run: 'run', partitions: order.partitions, reason: 'away' });
   }
 
-  /** Does one thing of what it was ordered. */
+  /** Executes one pending command. `seq` is the current position of every partition. */
   work(seq: number): void {
     const order = this.orders.shift();
     if (order?.type === 'archive') {
@@ -121,7 +122,7 @@ export class ArchivingWorker {
   }
 }
 
-/** What lies in the target: of each file how far it goes. */
+/** A fake backup target that records the log ranges that each file covers. */
 export class StoredPositions {
   manifest: Manifest | null = null;
   private readonly ranges = new Map<string, Range[]>();
@@ -132,7 +133,7 @@ export class StoredPositions {
     return { name, kind, partitions, seq, bytes: 10, rows: 1, sha256: '0'.repeat(64) };
   }
 
-  /** Why the backup does not show every partition up to the mark; '' if it does. */
+  /** Returns why the backup does not cover every partition up to the consistent cut, or '' if it does. */
   fault(partitionCount: number): string {
     const { manifest } = this;
     if (manifest === null) return 'there is no manifest';

@@ -1,4 +1,4 @@
-/** What people are told of how well a store is backed up. */
+/** Tests the backup health status that is shown to users. */
 import { expect, it } from '@jest/globals';
 import type { BackupSummary } from '../../../core/backup/backup-message.js';
 import type { BackupProgress } from '../../../core/backup/backup-run.js';
@@ -14,7 +14,7 @@ function ended(phase: BackupProgress['phase'], markMs: number, reason = ''): Bac
   return { phase, reason, markMs, endedAtMs: markMs, bytes: 7 } as BackupProgress;
 }
 
-it('follows what happens to a store that is backed up every day', () => {
+it('tracks the state of daily backups through success, failure and delay', () => {
   const measured = new BackupMeasurements();
   const at = (days: number) => backupHealth({ backups: measured, log: noLog }, startMs + days * dayMs);
   expect(at(0)).toMatchObject({ state: 'none', text: 'No backups are made' });
@@ -46,7 +46,7 @@ it('follows what happens to a store that is backed up every day', () => {
   expect(at(2.2).state).toBe('late');
 });
 
-it('knows after a start what the target holds, and what can be restored', () => {
+it('reports the existing backups and the recovery window after a restart', () => {
   const measured = new BackupMeasurements();
   measured.hasTarget = true;
   const summary = { outcome: 'good', markMs: startMs, bytes: 9 } as BackupSummary;

@@ -12,7 +12,7 @@ const ids = ['a', 'b', 'c', 'd'];
 const partitionCount = 12;
 const record = ringAcross(ids, partitionCount);
 
-/** The next of a row of numbers that looks random and is the same in every run. */
+/** Returns a deterministic pseudorandom generator of integers below a given limit. */
 function numbers(seed: number): (below: number) => number {
   let state = seed;
   return (below) => {
@@ -27,7 +27,7 @@ class Story {
   readonly workers = new Map(ids.map((id) => [id, new ArchivingWorker(id, this.target)]));
   readonly run: BackupRun;
   now = 0;
-  /** Entries of each partition so far. */
+  /** Current log position of every partition. */
   seq = 100;
   markRefused = '';
 
@@ -63,7 +63,7 @@ class Story {
     deliver(this.workers, this.run.tick(this.now, this.now, this.facts));
   }
 
-  /** The worker does something, and the controller hears of it. */
+  /** Lets the worker execute one command and delivers its reports to the controller. */
   work(worker: ArchivingWorker): void {
     worker.work(this.seq);
     this.hear(worker);
@@ -89,7 +89,10 @@ class Story {
     this.run.disconnected(id, this.now);
   }
 
-  /** Until it is over, or nothing moves any more. `ticks`: for each thing that the workers do. */
+  /**
+   * Runs the backup for up to 100 steps and returns its phase. `ticks` is the number of controller ticks per
+   * step.
+   */
   toItsEnd(ticks = 1): string {
     for (let step = 0; step < 100 && !this.run.isOver; step += 1) {
       for (let tick = 0; tick < ticks; tick += 1) this.tick();
@@ -99,8 +102,8 @@ class Story {
   }
 }
 
-describe('who archives what', () => {
-  it('level backups share it evenly, and no primary is asked', () => {
+describe('backup source selection', () => {
+  it('spreads partitions evenly over in-sync followers and uses no primary', () => {
     const facts = factsOf(record, ids);
     const partitions = record.partitions.map((_, partition) => partition);
     const candidates = new Map(
@@ -112,7 +115,7 @@ describe('who archives what', () => {
       for (const partition of share) expect(record.partitions[partition]?.primary.id).not.toBe(worker);
   });
 
-  it('a primary is asked where no backup is level, and a replica that lags never', () => {
+  it('falls back to the primary, and never uses a lagging follower', () => {
     const facts = factsOf(record, ids);
     const report = facts.workers.get('a')?.replicas.get(0);
     for (const follower of report?.followers ?? []) follower.caughtUp = false;
@@ -124,14 +127,14 @@ describe('who archives what', () => {
 });
 
 describe('a backup', () => {
-  it('is good when all is written up to the mark', () => {
+  it('succeeds when every partition is stored up to the consistent cut', () => {
     const story = new Story();
     expect(story.toItsEnd()).toBe('Good');
     expect(story.target.fault(partitionCount)).toBe('');
     expect(story.target.manifest).toMatchObject({ outcome: 'good', highestEpoch: 20, dataFormat: 2 });
   });
 
-  it('is never good without being whole, whoever is lost meanwhile', () => {
+  it('never succeeds while incomplete, regardless of worker failures', () => {
     let good = 0;
     for (let seed = 1; seed <= 400; seed += 1) {
       const next = numbers(seed);
@@ -152,7 +155,7 @@ describe('a backup', () => {
     expect(good).toBeGreaterThan(100);
   });
 
-  it('with the manifest written too early, it is good and not whole', () => {
+  it('succeeds while incomplete when manifest-after-files is disabled', () => {
     const patient = new Story();
     expect(patient.toItsEnd(5)).toBe('Good');
     expect(patient.target.fault(partitionCount)).toBe('');
@@ -162,7 +165,7 @@ describe('a backup', () => {
     expect(story.target.fault(partitionCount)).not.toBe('');
   });
 
-  it('is partial, never good, where there is no mark', () => {
+  it('is partial if no consistent cut can be taken', () => {
     const story = new Story();
     story.markRefused = 'partition 3 has no primary';
     expect(story.toItsEnd()).toBe('Partial');
@@ -170,7 +173,7 @@ describe('a backup', () => {
     expect(story.run.progress().reason).toContain('partition 3');
   });
 
-  it('outlives a target that is away for ten minutes, and asks it seldom', () => {
+  it('survives a ten-minute outage of the target', () => {
     const story = new Story();
     story.withoutTarget(600_000);
     expect(story.run.progress()).toMatchObject({ phase: 'Running', archived: 0 });
@@ -179,14 +182,14 @@ describe('a backup', () => {
     expect(story.target.fault(partitionCount)).toBe('');
   });
 
-  it('does not wait for a target for ever', () => {
+  it('fails if the target stays unreachable', () => {
     const story = new Story();
     story.withoutTarget(3_600_000);
     expect(story.run.progress()).toMatchObject({ phase: 'Failed' });
     expect(story.run.progress().reason).toContain('away');
   });
 
-  it('has failed for good when its deadline is over', () => {
+  it('fails permanently once its deadline has passed', () => {
     const story = new Story({ deadline: 1_000 });
     story.tick();
     story.tick(1_000);

@@ -1,4 +1,7 @@
-/** Which requests the controller sends for a survey, and which backups affect the reported health. */
+/**
+ * Tests the commands that the controller sends to list and prune backups, and which backups affect the
+ * reported health.
+ */
 import { expect, it } from '@jest/globals';
 import { backupOrderCodec } from '../../../core/backup/backup-message.js';
 import type { BackupOrder } from '../../../core/backup/backup-message.js';
@@ -30,7 +33,7 @@ function start(keepMs: number) {
   return { backups, clock, facts, measured, sent };
 }
 
-it('lets only upgraded workers delete', () => {
+it('sends prune commands only to upgraded workers', () => {
   const { backups, facts, sent } = start(1_000);
   const keep = { ...parseKeep('last=1'), groups: [{ ids: ['2026-01-01T00-00-00Z'], keep: null }] };
   backups.survey(target, keep, () => undefined);
@@ -53,7 +56,7 @@ it.each([
   expect(measured.failure !== '').toBe(affects);
 });
 
-it('surveys the target periodically if the log is not archived', () => {
+it('lists the target periodically if the log is not archived', () => {
   const { backups, clock, sent } = start(0);
   backups.survey(target, null, () => undefined);
   clock.advance(600_000);

@@ -25,7 +25,7 @@ function backupOf(timeline: string, second: number, changes: Partial<Manifest>):
   return { folder: `${timeline}/backups/${second}`, manifest };
 }
 
-/** Returns the selected backup directory and time, or the refusal. `wanted.at` is in seconds. */
+/** Returns the selected backup directory and time, or the reason for rejection. `wanted.at` is in seconds. */
 function chosen(target: Record<string, Sketch>, wanted: Partial<WantedInstant> = {}): string {
   const sketches = Object.entries(target);
   const backups = sketches.flatMap(
@@ -100,7 +100,7 @@ describe('selection within one timeline', () => {
       );
   });
 
-  it('refuses data of a newer release', () => {
+  it('rejects a backup in the data format of a newer release', () => {
     for (const wanted of [{}, { backup: '10' }])
       expect(chosen({ 'shop/a': { backups: [10], dataFormat: newestFormat() + 1 } }, wanted)).toContain(
         'release 9',
@@ -181,15 +181,18 @@ describe('selection among timelines', () => {
   });
 });
 
-describe('what is wanted', () => {
-  it('goes through ASCII and comes back', () => {
+describe('a serialized restore request', () => {
+  it('round-trips through ASCII', () => {
     const wanted = { target: { folder: '/Sicherung \u00fcber Nacht' }, store: 'shop', backup: '' };
     const text = formatWanted(wanted);
     expect(text).toMatch(/^[ -~]+$/);
     expect(parseWanted(text)).toEqual(wanted);
   });
 
-  it.each(['', '{}', '[]', '{"target":{},"store":"","backup":""}'])('is nothing else: %j', (text) => {
-    expect(parseWanted(text)).toBeNull();
-  });
+  it.each(['', '{}', '[]', '{"target":{},"store":"","backup":""}'])(
+    'is rejected if it is malformed: %j',
+    (text) => {
+      expect(parseWanted(text)).toBeNull();
+    },
+  );
 });

@@ -1,4 +1,4 @@
-/** What is committed on its way to a program that archives it, while clients never stop writing. */
+/** Tests how `CommittedFeed` sends committed entries to an archiver process under continuous writes. */
 import { expect, it } from '@jest/globals';
 import type { PastOutcome, PastRead } from '../../../core/protocol/history.js';
 import type { Replica } from '../../../core/replication/state/replica.js';
@@ -8,11 +8,11 @@ import { entry } from '../../storage/entries.js';
 
 const valueBytes = 100_000;
 
-/** Two partitions, in each of which a client writes whenever somebody looks. */
+/** Two partitions, each of which gains one entry on every call to `inspect`. */
 class BusyLogs {
   readonly lengths = [10, 10];
   reads = 0;
-  /** Answers are given as soon as they are asked for, unless somebody waits. */
+  /** Pending read responses. If null, reads respond synchronously. */
   waiting: (() => void)[] | null = null;
 
   inspect(): Replica[] {
@@ -50,7 +50,7 @@ function fed(logs: BusyLogs, afterSeq: number) {
   return { feed, sent, bytes };
 }
 
-it('goes in one message a turn, and nobody looks again before the next', () => {
+it('sends one message per turn, and does not read again before the next turn', () => {
   const logs = new BusyLogs();
   logs.waiting = [];
   const { feed, sent, bytes } = fed(logs, 10);
@@ -63,13 +63,13 @@ it('goes in one message a turn, and nobody looks again before the next', () => {
       { partition: 1, seqs: [11] },
     ],
   ]);
-  // More is there by now, and it waits.
+  // More entries are committed by now, but they wait for the next turn.
   expect(feed.taken(bytes[0] ?? 0)).toBe(false);
   feed.turn();
   expect(logs.reads).toBe(4);
 });
 
-it('is not sent to who has begun anew meanwhile', () => {
+it('drops pending entries of a partition that was restarted from a new position', () => {
   const logs = new BusyLogs();
   logs.waiting = [];
   const { feed, sent } = fed(logs, 10);
@@ -81,7 +81,7 @@ it('is not sent to who has begun anew meanwhile', () => {
   expect(sent).toEqual([[{ partition: 1, seqs: [11] }]]);
 });
 
-it('goes on at once where more was there than fits, until nothing is missing', () => {
+it('continues immediately while the backlog exceeds one message, without gaps', () => {
   const logs = new BusyLogs();
   const { feed, sent, bytes } = fed(logs, 0);
   feed.turn();

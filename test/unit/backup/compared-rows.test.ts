@@ -1,4 +1,4 @@
-/** Keys that come back while clients write: theirs stay. */
+/** Checks that restoring keys does not overwrite concurrent client writes. */
 import { afterEach, expect, it } from '@jest/globals';
 import { defaultLimits } from '../../../core/limits.js';
 import type { ReadOperation, ReadOutcome } from '../../../core/protocol/operation.js';
@@ -10,7 +10,7 @@ import { MemoryStore } from '../../integration/api/memory-store.js';
 
 afterEach(mendRules);
 
-/** Somebody writes the key just when it was found absent. */
+/** A store in which a client writes the key right after it was read as absent. */
 class ContendedStore extends MemoryStore {
   private isWritten = false;
 
@@ -37,12 +37,12 @@ async function restored(existing: 'keep' | 'replace') {
   return { value: Buffer.from(store.rows.get('a')?.value ?? []).toString(), counts: rows.counts };
 }
 
-it('keeps what was written since the comparison', async () => {
+it('keeps a key written after the comparison, unless existing keys are to be replaced', async () => {
   expect(await restored('keep')).toMatchObject({ value: 'new', counts: { created: 0, kept: 1 } });
   expect(await restored('replace')).toMatchObject({ value: 'old', counts: { replaced: 1 } });
 });
 
-it('would overwrite it if it wrote without a condition', async () => {
+it('overwrites the concurrent write when returned-only-as-compared is disabled', async () => {
   breakRule('returned-only-as-compared');
   expect(await restored('keep')).toMatchObject({ value: 'old' });
 });

@@ -1,4 +1,4 @@
-/** A clock that was ahead, by a year or by a day, and was set right: backups go on. */
+/** Checks that scheduled backups continue after a clock that was far ahead is corrected. */
 import { expect, it } from '@jest/globals';
 import type { BackupProgress } from '../../../core/backup/backup-run.js';
 import { keepNothingMore } from '../../../core/backup/retention.js';
@@ -21,7 +21,7 @@ class SetClock extends ManualTimers {
   }
 }
 
-it('of a store on one machine', () => {
+it('continues the schedule of a single-host cluster after a clock correction', () => {
   const timers = new SetClock(startMs);
   let begun = 0;
   const backups = {
@@ -37,7 +37,7 @@ it('of a store on one machine', () => {
   expect(begun).toBe(1);
 });
 
-it('of a schedule on Kubernetes, without one that is made twice', () => {
+it('continues a Kubernetes backup schedule after a clock correction, without duplicates', () => {
   const madeAt = (time: number) => ({ status: { lastTime: new Date(time).toISOString() } });
   const schedule = { times, timeZone: null, suspended: false, createdAtMs: startMs - yearMs };
   const dueAt = startMs + 17 * 60_000;

@@ -1,6 +1,6 @@
 /**
- * Workers that archive their log, as a controller sees them, and the target that they write into: entries are
- * numbers here, so that a test can say of each mark whether all is there that it speaks of.
+ * Fake workers that archive their logs, and the target that they write to. Entries are modeled as sequence
+ * numbers, so that a test can check that each restore point is fully covered by files.
  */
 import { parseLogMark } from '../../../core/backup/log-mark.js';
 import type { LogMark } from '../../../core/backup/log-mark.js';
@@ -11,12 +11,12 @@ const epoch = 5;
 
 type Ranges = Extract<LogReport, { type: 'stored' }>['ranges'];
 
-/** The logs of all partitions, and what lies in the target. */
+/** The logs of all partitions, and the contents of the target. */
 export class ArchivedLogs {
   readonly marks: LogMark[] = [];
   readonly files: { name: string; ranges: Ranges }[] = [];
   markRefused = '';
-  /** The target takes nothing. */
+  /** Whether writes to the target fail. */
   isAway = false;
   private readonly logs;
 
@@ -32,7 +32,7 @@ export class ArchivedLogs {
     this.of(partition).lastSeq += count;
   }
 
-  /** All but so many entries are forgotten. */
+  /** Compacts the log to its last `left` entries. */
   trim(partition: number, left: number): void {
     const log = this.of(partition);
     log.baseSeq = Math.max(log.baseSeq, log.lastSeq - left);
@@ -43,7 +43,10 @@ export class ArchivedLogs {
     return { wallMs, positions: this.logs.map(({ lastSeq: seq }, partition) => ({ partition, epoch, seq })) };
   }
 
-  /** '' if for each mark its files, and those of the marks that belong to it, have all that it says. */
+  /**
+   * Returns '' if every restore point is covered by the files of its contiguous log range, or else the first
+   * gap.
+   */
   fault(): string {
     for (const mark of this.marks) {
       const own = this.marks.filter(({ number }) => number >= mark.first && number <= mark.number);
@@ -62,7 +65,7 @@ export class ArchivedLogs {
   }
 }
 
-/** The first position that no range has; 0 if all are there. */
+/** Returns the first position that no range covers, or 0 if there is no gap. */
 function missingIn(ranges: Ranges, afterSeq: number, throughSeq: number): number {
   let reached = afterSeq;
   for (const range of ranges.sort((a, b) => a.afterSeq - b.afterSeq))
@@ -70,15 +73,17 @@ function missingIn(ranges: Ranges, afterSeq: number, throughSeq: number): number
   return reached < throughSeq ? reached + 1 : 0;
 }
 
-/** What a child takes in while it cannot store anything. */
+/** Maximum number of ranges that the archiver process buffers while it cannot write to the target. */
 const takenInMax = 50;
 
 export class FollowingWorker {
   private run = '';
-  /** Its child still tries to store what was to be a file. */
+  /** Whether the archiver process is still retrying the upload of a file. */
   private isStoring = false;
   private readonly orders: LogOrder[] = [];
-  /** By partition: what it has sent to its child, and what of that lies in no file yet. */
+  /**
+   * By partition, the last position sent to the archiver process. `ranges` holds the part not yet in a file.
+   */
   private readonly followed = new Map<number, number>();
   private ranges: Ranges = [];
   private stored: LogReportOf<'stored'>[] = [];
@@ -89,12 +94,12 @@ export class FollowingWorker {
     this.orders.push(order);
   }
 
-  /** Another controller takes over. */
+  /** Drops pending commands, as when another controller takes over. */
   leave(): void {
     this.orders.length = 0;
   }
 
-  /** It was killed. */
+  /** Discards all state, as when the worker is killed. */
   forget(): void {
     this.leave();
     this.followed.clear();
@@ -103,7 +108,7 @@ export class FollowingWorker {
     this.isStoring = false;
   }
 
-  /** Reads what is new, and does one thing of what it was ordered. */
+  /** Reads new entries, executes one pending command, and returns the resulting reports. */
   work(): LogReport[] {
     const gaps = [...this.followed.keys()].flatMap((partition) => this.read(partition));
     if (this.isStoring) return [...gaps, ...this.seal()];

@@ -1,4 +1,4 @@
-/** Keys of a backup that a worker writes into its store, by order of a controller. */
+/** Tests how a worker restores keys from a backup into the running cluster on a controller's command. */
 import { afterEach, expect, it } from '@jest/globals';
 import type { KeyRestoreReport, KeyRestoreWork } from '../../../core/backup/key-restore-message.js';
 import { defaultLimits } from '../../../core/limits.js';
@@ -21,7 +21,7 @@ const order: KeyRestoreWork = {
 let host: KeyRestoreHost;
 afterEach(() => host.controllerGone('c'));
 
-/** Its program answers with these parts, and fails where there is none left if that is said. */
+/** Starts a host whose reader returns `parts` and then rejects with `failure`, if one is given. */
 function start(parts: KeyPart[], failure?: KeyReaderFailure) {
   const store = new MemoryStore();
   const tasks: KeyReaderTask[] = [];
@@ -57,7 +57,7 @@ function start(parts: KeyPart[], failure?: KeyReaderFailure) {
   return { store, tasks, over, reports, ends: () => ends };
 }
 
-it('writes what is absent, and tells what became of all', async () => {
+it('writes absent keys and reports the outcome counts', async () => {
   const rows = ['a', 'b'].map((key) => ({ key, value: '1' }));
   const { store, tasks, over, ends } = start([
     { rows, done: 4, ended: 1 },
@@ -74,7 +74,7 @@ it('writes what is absent, and tells what became of all', async () => {
   expect(tasks).toMatchObject([{ store: 'kv', atMs: 7, prefix: 'users/é', from: 3 }]);
 });
 
-it('says whether what went wrong may pass', async () => {
+it('distinguishes transient from permanent failures', async () => {
   const away = start([], new KeyReaderFailure('the bucket is away', true));
   host.order('c', order);
   expect(await away.over).toMatchObject({ state: 'waiting', reason: 'the bucket is away', done: 3 });
@@ -83,7 +83,7 @@ it('says whether what went wrong may pass', async () => {
   expect(await wrong.over).toMatchObject({ state: 'failed', reason: 'there is no backup' });
 });
 
-it('ends with the stream of its controller', async () => {
+it('stops when the controller disconnects', async () => {
   const rows = [{ key: 'a', value: '1' }];
   const { store, ends, reports } = start(Array.from({ length: 50 }, () => ({ rows, done: 4, ended: 0 })));
   store.held = [];
@@ -91,7 +91,7 @@ it('ends with the stream of its controller', async () => {
   await new Promise((resolve) => setImmediate(resolve));
   host.controllerGone('c');
   store.release();
-  // The store and the reader are in memory, so all remaining work finishes within this event loop turn.
+  // The store and the reader are in memory, so all remaining work finishes within this event loop iteration.
   await new Promise((resolve) => setImmediate(resolve));
   expect(ends()).toBeGreaterThan(0);
   expect(reports).toEqual([]);

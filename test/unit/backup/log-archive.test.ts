@@ -12,7 +12,7 @@ const ids = ['a', 'b', 'c', 'd'];
 const partitionCount = 6;
 const record = ringAcross(ids, partitionCount);
 
-/** The next of a row of numbers that looks random and is the same in every run. */
+/** Returns a deterministic pseudorandom generator of integers below a given limit. */
 function numbers(seed: number): (below: number) => number {
   let state = seed;
   return (below) => {
@@ -21,7 +21,7 @@ function numbers(seed: number): (below: number) => number {
   };
 }
 
-/** Controllers that follow each other, and workers whose logs go on whatever happens. */
+/** A log archive under successive controllers, with workers whose logs keep growing. */
 class Story {
   readonly facts = factsOf(record, ids);
   readonly logs = new ArchivedLogs(partitionCount);
@@ -70,7 +70,7 @@ class Story {
   }
 }
 
-/** Runs with everything that can happen; answers what is wrong with the marks, or ''. */
+/** Runs random fault schedules and returns the first gap in a restore point, or '' if there is none. */
 function faultIn(seeds: number): string {
   for (let seed = 1; seed <= seeds; seed += 1) {
     const next = numbers(seed);
@@ -90,8 +90,8 @@ function faultIn(seeds: number): string {
   return '';
 }
 
-describe('the archived log', () => {
-  it('has a mark for each minute, and between them nothing is missing', () => {
+describe('the log archive', () => {
+  it('writes a restore point per interval, with no gaps between them', () => {
     const story = new Story();
     story.goOn(100);
     expect(story.logs.marks.length).toBeGreaterThan(10);
@@ -100,21 +100,21 @@ describe('the archived log', () => {
     expect(story.archive.lossCount).toBe(0);
   });
 
-  it('never says more than is there, whoever is lost, and however far logs have gone on', () => {
+  it('never has a restore point with missing entries, despite worker failures and compaction', () => {
     expect(faultIn(150)).toBe('');
   });
 
-  it('with a gap that is not told of, says more than is there', () => {
+  it('has restore points with missing entries when log-tells-gaps is disabled', () => {
     breakRule('log-tells-gaps');
     expect(faultIn(150)).toContain('is missing');
   });
 
-  it('with marks that do not wait for the files, says more than is there', () => {
+  it('has restore points with missing entries when log-mark-after-files is disabled', () => {
     breakRule('log-mark-after-files');
     expect(faultIn(150)).toContain('is missing');
   });
 
-  it('goes on without a gap with the next controller, though the logs have forgotten', () => {
+  it('continues without a gap under the next controller, even if the logs were compacted', () => {
     const story = new Story();
     story.goOn(40);
     const before = story.logs.marks.length;
@@ -129,7 +129,7 @@ describe('the archived log', () => {
     expect(story.logs.marks.map(({ number }) => number)).toEqual(story.logs.marks.map((_, at) => at + 1));
   });
 
-  it('begins anew after a loss that was accepted, and where the store went back to an earlier state', () => {
+  it('starts a new log range after accepted data loss or a rollback of the cluster', () => {
     const story = new Story();
     story.goOn(40);
     const { length } = story.logs.marks;
@@ -144,7 +144,7 @@ describe('the archived log', () => {
     expect(story.logs.marks.at(-1)).toMatchObject({ first: next + 1 });
   });
 
-  it('tells why there is no mark, and has what there is written all the same', () => {
+  it('reports why there is no restore point, and still stores the entries', () => {
     const story = new Story();
     story.logs.markRefused = 'partition 3 has no primary';
     story.goOn(20);

@@ -1,4 +1,4 @@
-/** What a worker has taken in of its log, when the controller that it was for is gone. */
+/** Tests what a worker does with entries buffered for the log archive when its controller disconnects. */
 import { expect, it } from '@jest/globals';
 import type { LogReport } from '../../../core/backup/log-message.js';
 import type { Replica } from '../../../core/replication/state/replica.js';
@@ -50,7 +50,7 @@ class Scene {
   }
 }
 
-it('it is stored, and told to the next one, together with the files that there are', () => {
+it('stores buffered entries and reports them, with the existing files, to the next controller', () => {
   const scene = new Scene();
   scene.follow('first', 'one');
   expect(scene.last()).toEqual([
@@ -72,7 +72,7 @@ it('it is stored, and told to the next one, together with the files that there a
   expect(child?.isOver).toBe(true);
 });
 
-it('it is of no use after a loss that was accepted, and ends when others are followed', () => {
+it('discards buffered entries after accepted data loss, and replaces the child process', () => {
   const scene = new Scene();
   scene.follow('first', 'one');
   scene.host.controllerGone('first');
@@ -83,14 +83,14 @@ it('it is of no use after a loss that was accepted, and ends when others are fol
   scene.host.order('second', { type: 'end', run: 'two' });
 });
 
-it('where the log begins later than it should, others are asked first', () => {
+it('reports a log that starts too late, so that other replicas are tried first', () => {
   const scene = new Scene();
   scene.follow('first', 'one', false);
   expect(scene.last()).toEqual(['first', { type: 'short', run: 'one', partitions: [0] }]);
   scene.host.order('first', { type: 'end', run: 'one' });
 });
 
-it('its partitions are given back when the child ends', () => {
+it('reports its partitions as lost when the child process exits', () => {
   const scene = new Scene();
   scene.follow('first', 'one');
   scene.children[0]?.ended('SIGKILL');

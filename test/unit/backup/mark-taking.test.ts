@@ -6,7 +6,7 @@ import type { MarkRequest } from '../../../core/backup/mark-message.js';
 import type { ControlRequest } from '../../../core/protocol/control-message.js';
 import type { RingRecord } from '../../../core/ring/ring-record.js';
 
-/** Two partitions, one led by each of two workers. */
+/** Builds a ring of two partitions with different primaries. */
 function ringOfTwo(): RingRecord {
   const partitions = ['a', 'b'].map((id) => {
     const primary = { id, storeId: `store-${id}`, bootCount: 1 };
@@ -46,8 +46,8 @@ class Scene {
 const ofA = [{ partition: 0, epoch: 3, seq: 7 }];
 const ofB = [{ partition: 1, epoch: 3, seq: 5 }];
 
-describe('a mark', () => {
-  it('lets go when all have answered, and stands when all have vouched', () => {
+describe('a consistent cut', () => {
+  it('resumes writes once all primaries have paused, and completes once all have confirmed', () => {
     const scene = new Scene();
     expect(scene.steps()).toEqual(['a hold', 'b hold']);
     scene.marks.tell(2_000);
@@ -62,7 +62,7 @@ describe('a mark', () => {
     expect(scene.marks.tick(4)).toEqual({ wallMs: 2_000, positions: [...ofA, ...ofB] });
   });
 
-  it('is tried again, with new questions, where one does not vouch', () => {
+  it('is retried with a new request ID if a primary does not confirm', () => {
     const scene = new Scene();
     scene.answer('a', 'held', ofA);
     scene.answer('b', 'held', ofB);
@@ -73,7 +73,7 @@ describe('a mark', () => {
     expect(scene.sent.slice(before)).toMatchObject([{ requestId: 2, step: 'hold' }, { requestId: 2 }]);
   });
 
-  it('is void if an answer to a question that came twice tells another position', () => {
+  it('is invalid if the response to a duplicated request has a different position', () => {
     const scene = new Scene();
     scene.answer('a', 'held', ofA);
     scene.answer('b', 'held', ofB);
@@ -82,7 +82,7 @@ describe('a mark', () => {
     expect(scene.marks.tick(5)).toBe('waiting');
   });
 
-  it('tells whoever holds to let go when somebody is silent', () => {
+  it('resumes writes on all primaries when one does not respond', () => {
     const scene = new Scene();
     scene.answer('a', 'held', ofA);
     scene.steps();
@@ -90,7 +90,7 @@ describe('a mark', () => {
     expect(scene.steps()).toEqual(['a letGo', 'b letGo']);
   });
 
-  it('is refused in the end, with a reason', () => {
+  it('eventually fails with a reason', () => {
     const scene = new Scene();
     scene.runId = '';
     scene.marks.begin(0);
@@ -100,7 +100,7 @@ describe('a mark', () => {
   });
 });
 
-/** Takes a mark over slow links. Returns the outcome and the pause limit of each attempt. */
+/** Takes a consistent cut over slow links. Returns the outcome and the pause limit of each attempt. */
 function takeOverSlowLinks(roundTripMs: number, runId = 'run.rpo', silent = '') {
   const inFlight: { at: number; to: string; request: ControlRequest }[] = [];
   const pauses = new Map<number, { from: number; limitMs: number }>();

@@ -1,4 +1,4 @@
-/** Checksums of manifests and marks, and their parsers on hostile input. */
+/** Tests the checksums of manifests and restore points, and their parsers on hostile input. */
 import { Readable } from 'node:stream';
 import { crc32 } from 'node:zlib';
 import { describe, expect, it } from '@jest/globals';
@@ -36,7 +36,7 @@ const paths = {
   mark: `c/l/log/${logMarkName(1, new Date(5).toISOString(), 'a')}`,
 };
 
-/** An encrypted archive whose manifest or mark has the given content. */
+/** Returns an encrypted backup target whose manifest or restore point has the given content. */
 function targetWith(kind: keyof typeof paths, text: string): Target {
   const files = new Map([
     [`c/l/backups/i/${file.name}`, 'x'],

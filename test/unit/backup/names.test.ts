@@ -14,7 +14,7 @@ import { breakRule, mendRules } from '../../../core/rules.js';
 
 afterEach(() => mendRules());
 
-it('a copy of the cluster has another folder than its origin, and so has a store made anew', () => {
+it('gives a clone and a re-created cluster different directories from the original', () => {
   const origin = storeFolder('default/kv', 'operator-1-1', 'a1b2c3d4e5f6');
   expect(origin).toBe('default_kv/operator-1-1-a1b2c3d4');
   expect(storeFolder('default/kv', 'operator-1-1', '99887766')).not.toBe(origin);
@@ -24,7 +24,7 @@ it('a copy of the cluster has another folder than its origin, and so has a store
   expect(storeFolder('default/kv', 'operator-1-1', '99887766')).toBe(broken);
 });
 
-it('names are such as every target takes, and lead nowhere else', () => {
+it('generates names that are valid on every target and cannot traverse paths', () => {
   expect(isSafePath(storeFolder('..', '.', ''))).toBe(true);
   expect(isSafePath(storeFolder('a b/ö', '', '../..'))).toBe(true);
   for (const path of ['..', 'a/../b', '/a', 'a/', 'a b', '']) expect(isSafePath(path)).toBe(false);
@@ -34,7 +34,7 @@ it('names are such as every target takes, and lead nowhere else', () => {
   expect(isBackupId('manifest.json')).toBe(false);
 });
 
-it('files of the log lie by day, and their marks tell number and instant', () => {
+it('groups log files by day, and encodes number and time in restore point names', () => {
   const isoTime = '2026-12-18T14:03:07.812Z';
   const file = logFileName(isoTime, 'worker/2', 'ab12', 3);
   expect(file).toBe('2026-12-18/14-03-07-worker_2-ab12-3.sqlite.gz');
@@ -44,7 +44,7 @@ it('files of the log lie by day, and their marks tell number and instant', () =>
   expect(parseLogMarkName(file)).toBeNull();
 });
 
-it('targets are read as they are written', () => {
+it('parses, describes and validates backup targets', () => {
   expect(parseTarget('/var/backup')).toEqual({ folder: '/var/backup' });
   const spec = parseTarget('s3://acme/a/b/?region=eu-1&endpoint=http://localhost:9000');
   const place = { bucket: 'acme', prefix: 'a/b', region: 'eu-1', endpoint: 'http://localhost:9000' };
@@ -56,7 +56,7 @@ it('targets are read as they are written', () => {
   for (const wrong of [null, 3, {}, { folder: '' }, { s3: {} }]) expect(targetSpecOf(wrong)).toBeNull();
 });
 
-it('a manifest that is not whole is refused with a sentence', () => {
+it('rejects a truncated or invalid manifest with a descriptive message', () => {
   const file = {
     name: 'a.gz',
     kind: 'tail',

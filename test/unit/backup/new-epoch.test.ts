@@ -7,8 +7,8 @@ import { decodeResult, encodeResult } from '../../../core/protocol/transaction.j
 const key = new TextEncoder().encode('session');
 const deadline = { at: 5_000, ttlMs: 700, version: { epoch: 3, seq: 9 } };
 
-describe('what is restored in a new epoch', () => {
-  it('has deadlines of versions that exist: of keys, of keys with an owner, of claims', () => {
+describe('restoring into a new epoch', () => {
+  it('rewrites the version in the expiry records of keys, dependent keys and job claims', () => {
     const value = valueInEpoch(deadlineKey(key), formatDeadline(deadline), 80);
     expect(parseDeadline(value)).toEqual({ ...deadline, version: { epoch: 80, seq: 9 } });
     const owned = { ...deadline, owner: 'user-1 x' };
@@ -19,12 +19,12 @@ describe('what is restored in a new epoch', () => {
     expect(parseDeadline(valueInEpoch(claimKey(key), formatDeadline(deadline), 80)).version.epoch).toBe(80);
   });
 
-  it('has all other values as they were', () => {
+  it('leaves all other values unchanged', () => {
     const value = formatDeadline(deadline);
     for (const other of [key, dueKey(5_000, key)]) expect(valueInEpoch(other, value, 80)).toBe(value);
   });
 
-  it('answers repeated transactions with versions that exist', () => {
+  it('rewrites the versions in stored transaction results', () => {
     const row = { key, version: { epoch: 3, seq: 9 }, contentType: '', value: key };
     const result = { outcome: 'done' as const, numbers: [4], rows: [row, { ...row, version: null }] };
     const renewed = decodeResult(resultInEpoch(encodeResult(result), 80));

@@ -272,7 +272,7 @@ describe('two concurrent controllers', () => {
 });
 
 describe('the persisted ring', () => {
-  it('is recovered from the workers when it was replaced by an older copy', () => {
+  it('is recovered from the workers when it was replaced by a stale copy', () => {
     const cluster = settledCluster(small);
     const old = structuredClone(cluster.document);
     cluster.worker('w1').kill();
@@ -305,7 +305,7 @@ describe('the persisted ring', () => {
     expectFull(cluster);
   });
 
-  it('is not updated until a worker has reported, because it may be an older copy', () => {
+  it('is not updated until a worker has reported, because it may be stale', () => {
     const cluster = settledCluster(small);
     for (const id of cluster.workers.keys()) cluster.worker(id).kill();
     cluster.stopController('c1');

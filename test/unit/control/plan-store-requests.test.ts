@@ -87,7 +87,7 @@ describe('replicas that were removed from the ring', () => {
     ['lost its log but still has rows', { syncedEpoch: 0, lastSeq: 0, corrupt: true }, 1],
     ['never had data', { syncedEpoch: 0, lastSeq: 0 }, 0],
   ])(
-    'are deleted only if they have data and the voters are in sync: one that %s',
+    'are deleted only if they have data and the voters are in sync: a replica that %s',
     (_which, report, orders) => {
       const leave = (scene: Scene) => {
         scene.partition.voters[2] = { id: 'd', storeId: 'sd' };
