@@ -1,6 +1,6 @@
 /**
- * The system's Chromium, driven by playwright-core, and what a page must not do: complain, or break its
- * policy.
+ * Launches the system's Chromium with playwright-core, and collects a page's console errors, Content Security
+ * Policy violations and accessibility violations.
  */
 import { readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
@@ -10,7 +10,7 @@ import { chromiumProgram } from '../support/machine.js';
 
 export function launchChromium(): Promise<Browser> {
   if (chromiumProgram === null) throw new Error('no Chromium found');
-  // Tests may run as root in a container, where Chromium's own sandbox cannot.
+  // Chromium's sandbox does not work when the tests run as root in a container.
   return chromium.launch({
     executablePath: chromiumProgram,
     args: ['--no-sandbox', '--disable-gpu', '--disable-dev-shm-usage'],
@@ -23,11 +23,11 @@ interface AxeResults {
 }
 
 const rulesMin = 20;
-/** Tests may share a small machine. */
+/** Default timeout of page actions. It is generous because tests may share a small host. */
 const patienceMs = 120_000;
 const axeSource = readFileSync(createRequire(import.meta.url).resolve('axe-core/axe.min.js'), 'utf8');
 
-/** Runs in the page, before anything of its own. */
+/** Script that records Content Security Policy violations. It runs before the page's own scripts. */
 const noteViolations = `
   globalThis.policyViolations = [];
   addEventListener('securitypolicyviolation', ({ violatedDirective, blockedURI }) => {
@@ -35,7 +35,7 @@ const noteViolations = `
   });
 `;
 
-/** A page, and everything that it complained of. */
+/** A browser page together with its console errors and warnings, uncaught exceptions and failed requests. */
 export class WatchedPage {
   readonly complaints: string[] = [];
 
@@ -45,7 +45,7 @@ export class WatchedPage {
     });
     page.on('pageerror', (error) => this.complaints.push(`thrown: ${error.message}`));
     page.on('requestfailed', (request) => {
-      // The page itself has no more use for it: it shows something else, or is closed.
+      // The page aborted the request itself, because it navigated away or was closed.
       if (request.failure()?.errorText === 'net::ERR_ABORTED') return;
       this.complaints.push(`failed: ${request.url()}`);
     });
@@ -60,22 +60,22 @@ export class WatchedPage {
     return watched;
   }
 
-  /** Violations of the Content-Security-Policy, as the browser saw them. */
+  /** Returns the Content Security Policy violations that the browser reported. */
   policyViolations(): Promise<string[]> {
     return this.page.evaluate(
       () => (globalThis as unknown as { policyViolations: string[] }).policyViolations,
     );
   }
 
-  /** What axe-core finds wrong, a line each. */
+  /** Returns the accessibility violations found by axe-core, one per line. */
   async axeViolations(): Promise<string[]> {
-    // By the debugger, which the page's policy does not bind.
+    // Injected through the debugger, which is exempt from the Content Security Policy.
     await this.page.evaluate(axeSource);
     const { passes, violations } = await this.page.evaluate(() => {
       const { axe } = globalThis as unknown as { axe: { run: (options: object) => Promise<AxeResults> } };
       return axe.run({ resultTypes: ['violations'] });
     });
-    // A page in which there is nothing to check passes everything.
+    // Guards against an empty page, which would have no violations.
     if (passes.length < rulesMin) return [`only ${passes.length} rules apply`];
     return violations.flatMap(({ id, nodes }) =>
       nodes.map(({ target, failureSummary }) => `${id} ${JSON.stringify(target)} ${failureSummary ?? ''}`),

@@ -1,6 +1,6 @@
 /**
- * The data browser over a real cluster: looking, changing, and two people at one key. What is stored is
- * anybody's, so it is only ever shown as text.
+ * Tests the data browser against a real cluster: browsing, editing and concurrent edits. Stored data is
+ * untrusted, so it must only be rendered as text.
  */
 import { afterAll, afterEach, beforeAll, expect, it, jest } from '@jest/globals';
 import type { Browser, Page } from 'playwright-core';
@@ -36,7 +36,7 @@ afterEach(async () => {
   for (const page of open.splice(0)) await page.close();
 });
 
-/** By another worker than the one whose page is looked at. */
+/** Returns the key's URL on a different worker than the one that serves the web UI. */
 function target(key: string): string {
   return `${cluster.workerUrl(1)}/v1/kv?${new URLSearchParams({ key }).toString()}`;
 }
@@ -70,7 +70,7 @@ const button = (page: Page, name: string) => page.getByRole('button', { name, ex
 describeWith('chromium')('the data browser', () => {
   it.each(
     (['light', 'dark'] as const).flatMap((theme) => [390, 1_440].map((width) => [theme, width] as const)),
-  )('can be used by everyone, in the %s theme at %d px', async (colorScheme, width) => {
+  )('passes accessibility checks in the %s theme at %d px', async (colorScheme, width) => {
     const watched = await look('', { colorScheme, width });
     const { page } = watched;
     await page.getByRole('link', { name: 'users/' }).waitFor();
@@ -89,7 +89,7 @@ describeWith('chromium')('the data browser', () => {
     expect(watched.complaints).toEqual([]);
   });
 
-  it('shows a value of markup as text, and a key too', async () => {
+  it('renders markup in values and keys as text', async () => {
     const watched = await look(addressOf('markup'));
     const { page } = watched;
     await shown(page).waitFor();
@@ -103,7 +103,7 @@ describeWith('chromium')('the data browser', () => {
     expect(await watched.policyViolations()).toEqual([]);
   });
 
-  it('shows a hundred keys on a page, and what is written meanwhile', async () => {
+  it('lists 100 keys per page and shows concurrent writes', async () => {
     const { page } = await look('#in=many%2F');
     await page.getByText('100, and more follow').waitFor();
     await page.getByRole('link', { name: 'Next 100' }).click();
@@ -124,7 +124,7 @@ describeWith('chromium')('the data browser', () => {
     expect(page.url()).toContain('key=many%2F01');
   });
 
-  it('stores, deletes and takes back, each in the version that was shown', async () => {
+  it('creates, edits, deletes and undoes changes, each based on the displayed version', async () => {
     const { page } = await look();
     await button(page, 'New key').click();
     await page.getByLabel('Key', { exact: true }).fill('notes/first');
@@ -133,7 +133,7 @@ describeWith('chromium')('the data browser', () => {
     await shown(page).getByText('one').waitFor();
     await button(page, 'Edit').click();
     await page.getByLabel('Value', { exact: true }).fill('two');
-    // It asks first, and is told no.
+    // Leaving the editor asks for confirmation, and the dialog is dismissed.
     await page.keyboard.press('Escape');
     await page.getByRole('link', { name: 'All keys' }).first().click();
     await button(page, 'Save').click();
@@ -160,7 +160,7 @@ describeWith('chromium')('the data browser', () => {
     expect(await valueOf('notes/first')).toBe('two');
   });
 
-  it('shows both values where somebody was quicker, and loses neither', async () => {
+  it('shows both values after a conflicting write, and loses neither', async () => {
     await put('shared', 'at first');
     const { page } = await look(addressOf('shared'));
     await button(page, 'Edit').click();
@@ -185,11 +185,11 @@ describeWith('chromium')('the data browser', () => {
     expect(await valueOf('shared')).toBe('newer');
   });
 
-  it('never takes a value that it has not shown for the one that somebody edits', async () => {
+  it('does not base an edit on a version that was never displayed', async () => {
     await put('raced', 'at first');
     const watched = await look();
     const { page } = watched;
-    // What was asked for before the first letter is answered after it.
+    // A read that was sent before the edit started returns after it.
     let release = (): void => undefined;
     const held = new Promise<void>((resolve) => (release = resolve));
     await page.goto(`${cluster.workerUrl(0)}/ui/${addressOf('raced')}`);
@@ -210,7 +210,7 @@ describeWith('chromium')('the data browser', () => {
     expect(await valueOf('raced')).toBe('theirs');
   });
 
-  it('drops nothing that is written before it has asked', async () => {
+  it('asks for confirmation before discarding unsaved changes', async () => {
     await put('drafts/1', 'one');
     await put('drafts/2', 'two');
     const { page } = await look('#in=drafts%2F');
@@ -224,7 +224,7 @@ describeWith('chromium')('the data browser', () => {
     const key = (name: string) => page.getByRole('link', { name, exact: true });
     await key('1').click();
     await button(page, 'Edit').click();
-    // Nothing is written yet.
+    // There are no unsaved changes yet, so no confirmation is needed.
     await key('2').click();
     await shown(page).getByText('two').waitFor();
     await page.goBack();
@@ -246,7 +246,7 @@ describeWith('chromium')('the data browser', () => {
       expect(await field.inputValue()).toBe('mine');
     }
     expect(asked).toEqual([...Array<string>(ways.length - 1).fill('confirm'), 'beforeunload']);
-    // Another key can be looked for meanwhile.
+    // Searching for another key keeps the draft.
     await page.fill('#prefix', 'drafts/2');
     await page.getByText('1 entry').waitFor();
     expect(await field.inputValue()).toBe('mine');
@@ -257,7 +257,7 @@ describeWith('chromium')('the data browser', () => {
     expect(await valueOf('drafts/1')).toBe('one');
   });
 
-  it('leads to the live page and back', async () => {
+  it('links to the status page and back', async () => {
     const { page } = await look(addressOf('users/42'));
     await page.getByRole('link', { name: 'on the ring' }).click();
     const { partition } = await cluster.explain('users%2F42');

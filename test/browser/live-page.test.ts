@@ -1,6 +1,4 @@
-/**
- * The live page in a browser, over a real cluster: a worker is killed, and the page shows what becomes of it.
- */
+/** Tests the status page in a browser against a real cluster, including how it shows a worker failure. */
 import { afterAll, afterEach, beforeAll, expect, it, jest } from '@jest/globals';
 import type { Browser } from 'playwright-core';
 import { ProcessCluster } from '../process/cluster.js';
@@ -54,9 +52,9 @@ async function expectNothingWrong(watched: WatchedPage): Promise<void> {
   expect(watched.complaints).toEqual([]);
 }
 
-describeWith('chromium')('the live page', () => {
+describeWith('chromium')('the status page', () => {
   it.each(themes.flatMap((theme) => widths.map((width) => [theme, width] as const)))(
-    'can be used by everyone, in the %s theme at %d px',
+    'passes accessibility checks in the %s theme at %d px',
     async (theme, width) => {
       const watched = await view(theme, width);
       const { page } = watched;
@@ -70,7 +68,7 @@ describeWith('chromium')('the live page', () => {
     },
   );
 
-  it('says where a key lives as the workers do', async () => {
+  it('shows the same partition and primary for a key as the workers report', async () => {
     const { page } = await view('light', 1_440);
     for (const key of ['greeting', 'user-{42}/cart', 'naïve ключ']) {
       await page.fill('#key', key);
@@ -80,13 +78,13 @@ describeWith('chromium')('the live page', () => {
     expect(await page.locator('#key-answer').innerText()).not.toContain('tag');
   });
 
-  it('forgets the key that was typed when something else is picked', async () => {
+  it('clears the typed key when the user clicks the ring', async () => {
     const { page } = await view('light', 1_440);
     await page.fill('#key', 'greeting');
     await page.getByText(/^Partition \d+: /).waitFor();
     const dial = page.getByRole('slider');
     const { width = 0, height = 0 } = (await dial.boundingBox()) ?? {};
-    // In the middle there is no partition.
+    // There is no partition at the center.
     await dial.click({ position: { x: width / 2, y: height / 2 } });
     await page.getByText('Type a key, or pick a partition').waitFor();
     expect(await page.inputValue('#key')).toBe('');
@@ -96,13 +94,13 @@ describeWith('chromium')('the live page', () => {
     expect(await page.inputValue('#key')).toBe('');
   });
 
-  it('says of each worker whether it can be restarted now', async () => {
+  it('shows whether each worker is safe to restart', async () => {
     const { page } = await view('light', 1_440);
     await page.getByText('Any one worker can be restarted now.').waitFor({ timeout: waitMs });
     expect(await page.locator('td.restart').allInnerTexts()).toEqual(['safe', 'safe', 'safe', 'safe']);
   });
 
-  it('is reached by keyboard, all of it', async () => {
+  it('is fully operable by keyboard', async () => {
     const { page } = await view('dark', 1_440);
     const reached: string[] = [];
     for (let step = 0; step < 12; step += 1) {
@@ -133,7 +131,7 @@ describeWith('chromium')('the live page', () => {
     expect(await page.locator('.lane.dim').count()).toBe(3);
   });
 
-  it('shows a failover and the way back to full replication without a reload', async () => {
+  it('shows a failover and the recovery to full replication without a reload', async () => {
     const watched = await view('light', 1_440);
     const { page } = watched;
     await page.locator('body[data-condition="healthy"]').waitFor({ timeout: waitMs });
@@ -160,7 +158,7 @@ describeWith('chromium')('the live page', () => {
     await page.locator('body[data-condition="healthy"]').waitFor({ timeout: waitMs });
     expect(await row.locator('td.replicas').innerText()).toBe('0');
     await write();
-    // A level line has no height, which counts as hidden: it is there once it has a second point.
+    // A flat line has no height and counts as hidden, so wait for the path to have a second point.
     const line = page.locator('.chart .p50[d*="L"]');
     await line.waitFor({ state: 'attached', timeout: waitMs });
     expect(await page.evaluate('globalThis.neverReloaded')).toBe(true);
@@ -168,7 +166,7 @@ describeWith('chromium')('the live page', () => {
     expect(await watched.axeViolations()).toEqual([]);
   });
 
-  it('says when the controller is gone, and goes on when it is back', async () => {
+  it('reports a lost connection to the controller, and resumes when it returns', async () => {
     const { page } = await view('dark', 390);
     const pid = await cluster.controllerPid();
     process.kill(pid, 'SIGSTOP');

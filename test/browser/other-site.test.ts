@@ -1,4 +1,4 @@
-/** A page of another site that uses a worker from a real browser: it may do everything or nothing. */
+/** Tests cross-origin requests to a worker from a real browser: they either all succeed or all fail. */
 import { createServer } from 'node:http';
 import type { Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
@@ -20,7 +20,7 @@ beforeAll(async () => {
     response.end('<!doctype html><title>another site</title>');
   });
   await new Promise<void>((resolve) => site.listen(0, '127.0.0.1', resolve));
-  // By this name it is another site than the worker, which is asked by its address.
+  // `localhost` is a different site from the worker's `127.0.0.1`.
   origin = `http://localhost:${(site.address() as AddressInfo).port}`;
   browser = await launchChromium();
 });
@@ -31,7 +31,7 @@ afterAll(async () => {
   site.close();
 });
 
-/** What the page's script sees of two writes, a read, a key that is missing, and a view. */
+/** Returns what a page's script observes for two writes, a read, a missing key and the status endpoint. */
 async function useFromPage(allowedOrigins: string[]): Promise<unknown> {
   const api = await new RunningApi({}, { allowedOrigins }).start();
   apis.push(api);
@@ -58,7 +58,7 @@ async function useFromPage(allowedOrigins: string[]): Promise<unknown> {
   }, api.url(''));
 }
 
-it('does everything where its origin is allowed', async () => {
+it('allows all requests from an allowed origin', async () => {
   expect(await useFromPage([origin])).toEqual([
     [201, true, '{"key'],
     [412, true, '{"typ'],
@@ -68,6 +68,6 @@ it('does everything where its origin is allowed', async () => {
   ]);
 });
 
-it('gets nothing where it is not', async () => {
+it('blocks requests from any other origin', async () => {
   expect(await useFromPage(['http://localhost:1'])).toEqual(['Failed to fetch']);
 });

@@ -1,4 +1,6 @@
-/** The live page with nothing behind it but a snapshot, which a test or a person chooses. */
+/**
+ * Serves the status page from a fixed cluster snapshot, without a cluster, for tests and manual inspection.
+ */
 import { createServer } from 'node:http';
 import type { Server, ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';

@@ -1,4 +1,4 @@
-/** The live page in each state that a cluster can be in: everybody can read it, and nothing sticks out. */
+/** Checks the status page for accessibility violations and horizontal overflow in every cluster state. */
 import { afterAll, beforeAll, expect, it, jest } from '@jest/globals';
 import type { Browser } from 'playwright-core';
 import { describeWith } from '../support/needs.js';
@@ -19,27 +19,30 @@ afterAll(async () => {
   server.stop();
 });
 
-describeWith('chromium')('the live page', () => {
+describeWith('chromium')('the status page', () => {
   it.each([
     ['light', 1_440],
     ['dark', 390],
-  ] as const)('can be read in every state, in the %s theme at %d px', async (colorScheme, width) => {
-    const watched = await WatchedPage.open(browser, server.url, {
-      colorScheme,
-      viewport: { width, height: 900 },
-    });
-    const { page } = watched;
-    for (const [index, [name, scene]] of Object.entries(scenes).entries()) {
-      const { head, ...rest } = scene();
-      server.show({ ...rest, head: { ...head, ringVersion: 100 + index } });
-      await page
-        .getByRole('banner')
-        .getByText(String(100 + index), { exact: true })
-        .waitFor();
-      const overflow = await page.evaluate<number>('document.documentElement.scrollWidth - innerWidth');
-      expect([name, overflow, await watched.axeViolations()]).toEqual([name, 0, []]);
-    }
-    expect([...watched.complaints, ...(await watched.policyViolations())]).toEqual([]);
-    await watched.close();
-  });
+  ] as const)(
+    'is accessible and does not overflow in any state, in the %s theme at %d px',
+    async (colorScheme, width) => {
+      const watched = await WatchedPage.open(browser, server.url, {
+        colorScheme,
+        viewport: { width, height: 900 },
+      });
+      const { page } = watched;
+      for (const [index, [name, scene]] of Object.entries(scenes).entries()) {
+        const { head, ...rest } = scene();
+        server.show({ ...rest, head: { ...head, ringVersion: 100 + index } });
+        await page
+          .getByRole('banner')
+          .getByText(String(100 + index), { exact: true })
+          .waitFor();
+        const overflow = await page.evaluate<number>('document.documentElement.scrollWidth - innerWidth');
+        expect([name, overflow, await watched.axeViolations()]).toEqual([name, 0, []]);
+      }
+      expect([...watched.complaints, ...(await watched.policyViolations())]).toEqual([]);
+      await watched.close();
+    },
+  );
 });

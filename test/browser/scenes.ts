@@ -1,4 +1,4 @@
-/** Clusters in states that people have to understand at a glance, as the live page is told of them. */
+/** Example cluster snapshots for the states that the status page must make clear at a glance. */
 import type {
   ClusterSnapshot,
   EventSnapshot,
@@ -15,15 +15,15 @@ interface Cluster {
   workers: number;
   partitions: number;
   nameOf?: (index: number) => string;
-  /** By index, those that are not ready. */
+  /** States of the workers that are not ready, by index. */
   states?: Partial<Record<number, WorkerState>>;
-  /** What else is different. */
+  /** Overrides for the snapshot's header fields. */
   head?: Partial<ClusterSnapshot['head']>;
 }
 
 const replicas = 3;
 
-/** Spreads what is next to each other, always in the same way. */
+/** Deterministic hash that scatters adjacent numbers. */
 function mixed(first: number, second: number): number {
   return Math.imul(first * 31 + second + 1, 0x9e37_79b1) >>> 8;
 }
@@ -143,7 +143,7 @@ const ofBackup = { lastGoodBytes: 1e9, restorable: null };
 
 const worker2Lost = 'worker-2 to return or to be replaced';
 
-/** By what somebody would say who looks at them. */
+/** Snapshot factories, keyed by a description of the state. */
 export const scenes: Record<string, () => ClusterSnapshot> = {
   healthy: () => {
     const text =

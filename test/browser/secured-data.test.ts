@@ -1,4 +1,4 @@
-/** The data browser where it is hardest to get in: by TLS, with a token; and `kvorum ui`, which has both. */
+/** Tests the data browser with TLS and token authentication, both directly and through `kvorum ui`. */
 import { afterAll, afterEach, beforeAll, expect, it, jest } from '@jest/globals';
 import type { Browser, Page } from 'playwright-core';
 import { fetchWithCa } from '../../cli/ca-fetch.js';
@@ -18,7 +18,7 @@ jest.setTimeout(300_000);
 const shown = (page: Page) => page.getByRole('region', { name: 'Value', exact: true });
 const button = (page: Page, name: string) => page.getByRole('button', { name, exact: true });
 
-describeWith('chromium')('the data browser of a store that speaks TLS alone and has rules', () => {
+describeWith('chromium')('the data browser with TLS required and access control enabled', () => {
   const [reader, writer] = [newToken(), newToken()];
   const certificates = new CertificateFolder();
   const open: WatchedPage[] = [];
@@ -55,7 +55,7 @@ describeWith('chromium')('the data browser of a store that speaks TLS alone and 
     certificates.remove();
   });
 
-  /** By somebody who has told the browser that the certificate is fine. */
+  /** Opens the address as a user who has accepted the certificate. */
   async function enterBy(address: string): Promise<WatchedPage> {
     const viewport = { width: 1_440, height: 844 };
     const watched = await WatchedPage.open(browser, address, { viewport, ignoreHTTPSErrors: true });
@@ -68,7 +68,7 @@ describeWith('chromium')('the data browser of a store that speaks TLS alone and 
     await button(page, 'Look at the data').click();
   }
 
-  it('asks for a token, keeps it in memory alone, and buttons are those of its rights', async () => {
+  it('asks for a token, keeps it only in memory, and shows only the permitted actions', async () => {
     const watched = await enterBy(`${url}/ui/`);
     const { page } = watched;
     await page.getByRole('heading', { name: 'Who are you?' }).waitFor();
@@ -96,7 +96,7 @@ describeWith('chromium')('the data browser of a store that speaks TLS alone and 
     expect(await watched.policyViolations()).toEqual([]);
   });
 
-  it('keeps what is written when a token ends, for the next one', async () => {
+  it('keeps unsaved changes when the token is revoked and the user enters a new one', async () => {
     const { page } = await enterBy(`${url}/ui/#key=shop%2F1`);
     await enter(page, writer);
     await button(page, 'Edit').click();
@@ -115,7 +115,7 @@ describeWith('chromium')('the data browser of a store that speaks TLS alone and 
     }
   });
 
-  it('`kvorum ui` asks for neither, as it knows the CA and the token', async () => {
+  it('needs no sign-in through `kvorum ui`, which has the CA and the token', async () => {
     const environment = { KVORUM_CA: certificates.caFile, KVORUM_TOKEN: writer };
     const { page } = await enterBy(await startPages(['--endpoint', url, '--timeout', '60s'], environment));
     await page.getByRole('link', { name: 'shop/' }).click();

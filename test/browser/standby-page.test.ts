@@ -1,6 +1,4 @@
-/**
- * The page of an operator that does not lead, and of one that has nothing to lead yet: no cluster behind it.
- */
+/** Tests the status page of a standby operator, and of an active operator that has no cluster yet. */
 import type { Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { afterAll, beforeAll, expect, it, jest } from '@jest/globals';
@@ -50,9 +48,9 @@ afterAll(async () => {
   server.close();
 });
 
-describeWith('chromium')('the page of an operator without a cluster', () => {
+describeWith('chromium')('the status page of an operator without a cluster', () => {
   it.each(['light', 'dark'] as const)(
-    'says who is active, then takes over, in the %s theme',
+    'shows the active operator, then the takeover, in the %s theme',
     async (colorScheme) => {
       active = other;
       const watched = await WatchedPage.open(browser, url, {

@@ -1,7 +1,7 @@
 /**
- * What the cluster tests run: kubectl and helm against the cluster that KUBECONFIG names, and the faults that
- * no API offers (a node's power, a cable, the control plane) as commands from the environment, since only
- * whoever set up the machines knows.
+ * Runs external commands for the Kubernetes tests: kubectl and helm against the cluster in KUBECONFIG, and
+ * fault injection. Faults that no API offers (node power loss, network partition, control plane outage)
+ * depend on how the machines were set up, so their commands come from environment variables.
  */
 import { spawn } from 'node:child_process';
 
@@ -17,7 +17,11 @@ export interface RunOptions {
 
 const outputBytesMax = 256 * 1024 * 1024;
 
-/** Resolves with what the command wrote; throws CommandError with its last words if it fails. */
+/**
+ * Runs a command and resolves with its standard output.
+ *
+ * @throws {@link CommandError} with the end of the command's output if it fails.
+ */
 export function run(command: string, commandArguments: string[], options: RunOptions = {}): Promise<string> {
   const { input, environment, timeoutMs = 120_000 } = options;
   return new Promise((resolve, reject) => {
@@ -46,7 +50,7 @@ export function run(command: string, commandArguments: string[], options: RunOpt
       else
         fail(signal === null ? `exit ${code ?? '?'}: ${errors || text.slice(-2_000)}` : `ended by ${signal}`);
     });
-    // A command that ends without reading what it is given says so by its exit code.
+    // Ignores EPIPE: if the command exits without reading its input, the exit code reports the failure.
     child.stdin.on('error', () => undefined);
     child.stdin.end(input);
   });
@@ -77,18 +81,19 @@ export const faultDescriptions: Record<Fault, string> = {
   API_START: 'starts the API server again',
 };
 
+/** Returns whether the environment defines a command for the fault. */
 export function canInflict(fault: Fault): boolean {
   return (process.env[`KVORUM_${fault}`] ?? '') !== '';
 }
 
-/** The command is a line for bash; NODE and COMMAND are given in its environment. */
+/** Injects a fault by running `KVORUM_<fault>` in bash, with NODE and COMMAND in its environment. */
 export async function inflict(fault: Fault, node = '', command = ''): Promise<string> {
   const line = process.env[`KVORUM_${fault}`];
   if (line === undefined || line === '') throw new CommandError(`KVORUM_${fault} is not set`);
   return run('bash', ['-c', line], { environment: { NODE: node, COMMAND: command } });
 }
 
-/** Shorter if the signal says so. */
+/** Waits for `durationMs`, or until the signal is aborted. */
 export function pause(durationMs: number, signal?: AbortSignal): Promise<void> {
   return new Promise((resolve) => {
     const end = () => {
@@ -101,7 +106,7 @@ export function pause(durationMs: number, signal?: AbortSignal): Promise<void> {
   });
 }
 
-/** Calls `probe` until it returns something, and gives up with what it said last. */
+/** Polls `probe` until it returns a defined value. On timeout, throws with the last probe's error. */
 export async function waitFor<T>(
   what: string,
   timeoutMs: number,

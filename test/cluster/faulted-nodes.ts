@@ -1,12 +1,12 @@
-/** Whom to harm: picks nodes and pods so that a scenario hits what it is about, and puts it right again. */
+/** Selects the nodes and pods into which a scenario injects faults, and waits for nodes to recover. */
 import { inflict, waitFor } from './commands.js';
 import { isReady } from './kubernetes.js';
 import type { Kubernetes, PodView } from './kubernetes.js';
 import type { Trial } from './trial.js';
 
 /**
- * A node with workers on it, without the load; with or without the active operator as asked. The one with the
- * most workers: its loss is the hardest.
+ * Selects a node that runs workers but not the load generator, with or without the active operator as
+ * requested. Prefers the node with the most workers, because its loss has the greatest impact.
  */
 export async function victimNode(trial: Trial, withActiveOperator: boolean): Promise<string> {
   const { kubernetes } = trial;
@@ -27,7 +27,7 @@ export async function victimNode(trial: Trial, withActiveOperator: boolean): Pro
   throw new Error('no node has workers, but neither the load nor the active operator');
 }
 
-/** Ends the active operator until one elsewhere holds the Lease. */
+/** Deletes the active operator's pod until an operator that is not on the `spared` node holds the Lease. */
 async function moveActiveOperator(kubernetes: Kubernetes, active: string, spared: string): Promise<void> {
   await kubernetes.deletePod(active);
   await waitFor('another active operator', 60_000, async () => {
@@ -41,7 +41,7 @@ async function moveActiveOperator(kubernetes: Kubernetes, active: string, spared
   });
 }
 
-/** A ready worker; the first by name, so that runs are alike. */
+/** Returns a ready worker. It is the first by name, so that test runs are comparable. */
 export async function someWorker(kubernetes: Kubernetes, onNode?: string): Promise<PodView> {
   const pods = (await kubernetes.pods('worker')).filter(isReady);
   const found = pods.find(({ spec }) => onNode === undefined || spec.nodeName === onNode);
@@ -49,12 +49,17 @@ export async function someWorker(kubernetes: Kubernetes, onNode?: string): Promi
   return found;
 }
 
-/** kill -9 of the pod's first process, from outside of its container: inside, the kernel protects it. */
+/**
+ * Sends SIGKILL to the pod's main process from its node. The kernel ignores SIGKILL for PID 1 when it is sent
+ * from inside the container.
+ */
 export function killProcessOf(pod: PodView, program: 'node' | 'operator' = 'node'): Promise<void> {
   return onProcessOf(pod, 'kill -9 $pid', program);
 }
 
-/** Runs a line for bash on the pod's node; in it, $pid is the process, and /proc/$pid/root what it sees. */
+/**
+ * Runs a bash command on the pod's node. `$pid` is the pod's process, and `/proc/$pid/root` its file system.
+ */
 export async function onProcessOf(
   pod: PodView,
   line: string,

@@ -1,4 +1,7 @@
-/** The measures of the cluster tests, on calls made by hand: a miscounted outage would hide a real one. */
+/**
+ * Tests the availability measurements of the Kubernetes tests on handwritten calls. A measurement bug could
+ * hide a real outage.
+ */
 import { describe, expect, it } from '@jest/globals';
 import { checkVersions } from '../simulation/checkers/version-witness.js';
 import { historyOf, measure, parseLoadCalls } from './history-of-load.js';
@@ -27,8 +30,8 @@ function callsOf(...lines: Line[]) {
   return parseLoadCalls(text.join('\n'));
 }
 
-describe('measures of a load', () => {
-  it('counts an outage from the first failed call to the first good one that started later', () => {
+describe('load measurements', () => {
+  it('measures an outage from the first failed call to the first successful call that started later', () => {
     const calls = callsOf(
       ['put', 'a', 0, 5, 201, { etag: '"1-1"' }],
       ['put', 'b', 10, 5_010, 0],
@@ -38,7 +41,7 @@ describe('measures of a load', () => {
     expect(measure(calls)).toMatchObject({ requests: 4, failed: 2, failedEarly: 1, unavailableMs: 900 });
   });
 
-  it('does not let one key end the outage of another, nor a read that of writes', () => {
+  it('tracks outages separately for each key, and for reads and writes', () => {
     const calls = callsOf(
       ['put', 'a', 0, 10, 503],
       ['put', 'b', 20, 30, 200, { key: 'other', etag: '"1-1"' }],
@@ -48,11 +51,11 @@ describe('measures of a load', () => {
     expect(measure(calls).unavailableMs).toBe(750);
   });
 
-  it('calls a key that never came back unavailable for ever', () => {
+  it('reports an infinite outage for a key that never recovers', () => {
     expect(measure(callsOf(['put', 'a', 0, 10, 503])).unavailableMs).toBe(Infinity);
   });
 
-  it('counts a request once, by its last try', () => {
+  it('counts a retried request once, by its last attempt', () => {
     const calls = callsOf(
       ['put', 'a', 0, 10, 0, { idempotencyKey: 'i', isLast: false }],
       ['put', 'a', 11, 20, 201, { idempotencyKey: 'i', etag: '"1-1"' }],
@@ -60,7 +63,7 @@ describe('measures of a load', () => {
     expect(measure(calls)).toMatchObject({ requests: 1, failed: 0, unavailableMs: 0 });
   });
 
-  it('says what failed, most often first', () => {
+  it('lists failure reasons, most frequent first', () => {
     const body = '{"type":"urn:kvorum:no-quorum","title":"x"}';
     const calls = callsOf(
       ['put', 'a', 0, 1, 503, { body }],
@@ -71,19 +74,19 @@ describe('measures of a load', () => {
   });
 });
 
-describe('the history of a load', () => {
+describe('consistency check of a load history', () => {
   const written: Line = ['put', 'a', 0, 10, 201, { etag: '"1-1"' }];
 
-  it('passes the checker where reads see what was written', () => {
+  it('passes when reads return the written value', () => {
     const history = historyOf(callsOf(written, ['read', '', 20, 30, 200, { etag: '"1-1"', body: 'a' }]));
     expect(checkVersions(history)).toBeUndefined();
   });
 
-  it('is found out where an acknowledged write is lost', () => {
+  it('detects the loss of an acknowledged write', () => {
     expect(checkVersions(historyOf(callsOf(written, ['read', '', 20, 30, 404])))).toContain('absent');
   });
 
-  it('is found out where a read is stale', () => {
+  it('detects a stale read', () => {
     const calls = callsOf(
       written,
       ['put', 'b', 20, 30, 200, { etag: '"1-2"' }],
@@ -92,7 +95,7 @@ describe('the history of a load', () => {
     expect(checkVersions(historyOf(calls))).toContain('saw 1-1 after 1-2');
   });
 
-  it('lets a write without an answer happen later or never', () => {
+  it('allows a write without a response to take effect later or never', () => {
     const calls = callsOf(
       ['put', 'a', 0, 10, 0],
       ['read', '', 20, 30, 404],
@@ -101,7 +104,7 @@ describe('the history of a load', () => {
     expect(checkVersions(historyOf(calls))).toBeUndefined();
   });
 
-  it('does not let a refused write appear', () => {
+  it('detects a rejected write that took effect', () => {
     const calls = callsOf(['put', 'a', 0, 10, 503], ['read', '', 20, 30, 200, { etag: '"1-1"', body: 'a' }]);
     expect(checkVersions(historyOf(calls))).toContain('not applied');
   });

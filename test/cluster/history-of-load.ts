@@ -1,24 +1,24 @@
 /**
- * What the load's calls say: the history that the checkers of the simulation take, how many requests failed,
- * and for how long a key could not be written or read.
+ * Analyzes the calls recorded by the load generator: converts them to a history for the simulation's
+ * consistency checkers, counts failed requests, and measures how long keys were unavailable.
  */
 import { defaultLimits } from '../../core/limits.js';
 import type { Version } from '../../core/protocol/operation.js';
 import type { HistoryCall, ReadResult, WriteResult } from '../simulation/checkers/history.js';
 
-/** One line of the load's file: one try of a request. */
+/** One attempt of a request, parsed from a line of the load generator's history file. */
 export interface LoadCall {
   kind: 'put' | 'read';
   key: string;
   value: string;
   startMs: number;
   endMs: number;
-  /** HTTP status; 0 for a broken connection, -1 for one that was never made. */
+  /** HTTP status. 0 means that the connection broke, and -1 that it was never established. */
   status: number;
   etag: string;
   body: string;
   idempotencyKey: string;
-  /** The last try of its request, whose outcome is the client's. */
+  /** Whether this is the request's last attempt, which determines the outcome for the client. */
   isLast: boolean;
 }
 
@@ -28,13 +28,13 @@ export interface Measures {
   requests: number;
   failed: number;
   /**
-   * Of them, those whose last try ended before the time was over that a request may take. A connection that
-   * was not made in time tells of the machine.
+   * Number of failed requests whose last attempt ended before the request deadline. Connection failures are
+   * excluded, because they reflect the state of the host.
    */
   failedEarly: number;
-  /** Longest time from the start of a failed call to the end of the first good call after it, of any key. */
+  /** Longest time, over all keys, from the start of a failed call to the end of the next successful call. */
   unavailableMs: number;
-  /** The commonest failures, for the eye. */
+  /** Human-readable summary of the most frequent failures. */
   failures: string;
 }
 
@@ -62,6 +62,7 @@ export function parseVersion(etag: string): Version {
   return { epoch: Number(parts[1]), seq: Number(parts[2]) };
 }
 
+/** Converts recorded calls to the history format of the consistency checkers. */
 export function historyOf(calls: readonly LoadCall[]): HistoryCall[] {
   return calls.map((call, id): HistoryCall => {
     const shared = { id, key: call.key, partition: 0, invokedAt: call.startMs };
@@ -71,7 +72,7 @@ export function historyOf(calls: readonly LoadCall[]): HistoryCall[] {
     }
     const result = writeResult(call);
     const { value, idempotencyKey } = call;
-    // What may still happen has not returned.
+    // A write with an unknown outcome can still take effect, so it counts as never having returned.
     const returnedAt = result.type === 'unknown' ? Infinity : call.endMs;
     return {
       ...shared,
@@ -120,7 +121,7 @@ function isEarly({ status, startMs, endMs }: LoadCall): boolean {
   return status !== -1 && endMs - startMs < requestDeadlineMs;
 }
 
-/** The stable part of a problem's text. */
+/** Returns the problem type of an error response, or the start of the body if it has none. */
 function reasonOf(body: string): string {
   return /"type":\s*"([^"]*)"/.exec(body)?.[1] ?? body.slice(0, 80);
 }
@@ -137,7 +138,10 @@ function longestOutageMs(answers: readonly LoadCall[]): number {
   return longestMs;
 }
 
-/** From the end backwards: the earliest end of a good call that started after this one failed. */
+/**
+ * Returns the longest outage of one key. Scans backwards, tracking the earliest end of a successful call that
+ * started after the current one.
+ */
 function longestOutageOfKeyMs(calls: LoadCall[]): number {
   calls.sort((a, b) => a.startMs - b.startMs);
   let goodAt = Infinity;

@@ -1,4 +1,4 @@
-/** The objects of the cluster under test, through kubectl, in a namespace of the run's own. */
+/** Accesses the Kubernetes objects of the cluster under test through kubectl, in the test run's namespace. */
 import { run, waitFor } from './commands.js';
 
 export interface Condition {
@@ -45,7 +45,7 @@ export function isReady(pod: PodView): boolean {
 export class Kubernetes {
   constructor(
     readonly namespace: string,
-    /** Also the name of the KvorumCluster, and of the Service for clients. */
+    /** Helm release name. It is also the name of the KvorumCluster and of the client Service. */
     readonly release: string,
   ) {}
 
@@ -71,12 +71,12 @@ export class Kubernetes {
     return (await this.get<List<PodView>>('pods', `--selector=${selector}`)).items;
   }
 
-  /** The operator that holds the Lease. */
+  /** Returns the identity of the operator that holds the Lease. */
   async activeOperator(): Promise<string> {
     return (await this.operatorLease()).holder;
   }
 
-  /** Its holder, and when that one took it: milliseconds since 1970. */
+  /** Returns the Lease's holder and its acquisition time, in milliseconds since the Unix epoch. */
   async operatorLease(): Promise<{ holder: string; acquiredAt: number }> {
     const lease = await this.get<{ spec: { holderIdentity?: string; acquireTime?: string } }>(
       'lease',
@@ -85,7 +85,7 @@ export class Kubernetes {
     return { holder: lease.spec.holderIdentity ?? '', acquiredAt: Date.parse(lease.spec.acquireTime ?? '') };
   }
 
-  /** The pods and what happened to them last, as kubectl shows them, for whoever looks for a cause. */
+  /** Returns kubectl output for diagnosing a failure: pods, nodes, recent events and recent logs. */
   async view(): Promise<string[]> {
     const shown = async (commandArguments: string[], linesMax: number) => {
       const text = await this.kubectl([...commandArguments, '--request-timeout=5s']).catch(String);
@@ -109,7 +109,9 @@ export class Kubernetes {
     await this.kubectl(['delete', 'pod', name, '--grace-period=0', '--force', '--wait=false']);
   }
 
-  /** The status says so of the generation that is there now. */
+  /**
+   * Returns whether the status reports full replication, with all workers ready, for the current generation.
+   */
   async isFullyReplicated(): Promise<boolean> {
     const { metadata, spec, status } = await this.cluster();
     const condition = status?.conditions?.find(({ type }) => type === 'FullyReplicated');
@@ -130,8 +132,8 @@ export class Kubernetes {
   }
 
   /**
-   * All workers are there, and nothing moves any more: still so after a while, since plans are made one by
-   * one.
+   * Waits until all workers are ready and no data is being moved. The state must last for five seconds,
+   * because the controller makes its plans one at a time.
    */
   async waitUntilSettled(timeoutMs: number): Promise<void> {
     const steadyMs = 5_000;
@@ -152,7 +154,7 @@ export class Kubernetes {
     return items.filter(({ spec }) => spec.taints === undefined).map(({ metadata }) => metadata.name);
   }
 
-  /** Nodes whose loss would take down more than the store: where names are resolved. */
+  /** Returns the nodes that run cluster DNS. Losing one would affect more than Kvorum. */
   async nodesOfNames(): Promise<string[]> {
     const { items } = await this.get<List<PodView>>(
       'pods',

@@ -1,15 +1,16 @@
-// The load of the cluster tests, as it runs in a pod: writes and reads keys at a fixed rate whether or not
-// answers come, and remembers every call with its outcome. Driven over a port that only its own pod reaches:
+// Load generator of the Kubernetes tests. It runs in a pod, reads and writes keys at a fixed rate regardless
+// of responses (open loop), and records every call with its outcome. It is controlled through a loopback
+// port:
 //
-//   POST /start    a plan (JSON), see below; forgets the last history
-//   POST /stop     waits for what is under way, reads every key once more, and writes the history to a file
-//   POST /speak    { name } of the store: by TLS from now on, with this pod's token; without it in plain
-//   GET  /counts   how it is going
+//   POST /start    starts a plan (JSON, see below) and discards the previous history
+//   POST /stop     waits for requests in flight, reads every key again, and writes the history to a file
+//   POST /speak    with { name }, switches to TLS and this pod's token; without a name, to plaintext
+//   GET  /counts   reports progress
 //
-// One call is one line of the history: [id, kind, key, value, startMs, endMs, status, etag, body,
-// idempotencyKey]. Times are of the machine's monotonic clock, so that those of two pods on one machine can
-// be compared. A status of 0 is a broken connection (the outcome is unknown), -1 a connection that was never
-// made (nothing was sent).
+// Each call is one line of the history: [id, kind, key, value, startMs, endMs, status, etag, body,
+// idempotencyKey, isLast]. Times come from the host's monotonic clock, so they are comparable between pods on
+// the same host. Status 0 means that the connection broke (unknown outcome), and -1 that it was never
+// established (nothing was sent).
 import http from 'node:http';
 import https from 'node:https';
 import { readFileSync, writeFileSync } from 'node:fs';
@@ -18,7 +19,7 @@ import { clearTimeout } from 'node:timers';
 const controlPort = 9090;
 const connectTimeoutMs = 1_000;
 const inFlightMax = 1_000;
-/** Connections that are not used are given up, as HTTP clients do: before the server does. */
+/** Idle connections are closed before the server would close them, as typical HTTP clients do. */
 const idleTimeoutMs = 60_000;
 const callsMax = 400_000;
 
@@ -27,10 +28,12 @@ const securePort = 443;
 
 const clock = () => Number(process.hrtime.bigint() / 1_000n) / 1_000;
 
-/** A plan: { name, targets: [{host, port}], ratePerSecond, keys, writeShare, timeoutMs, retries } */
+/**
+ * The current plan: { name, targets: [{host, port}], ratePerSecond, keys, writeShare, timeoutMs, retries }
+ */
 let plan = null;
 let agent = null;
-/** How a request is sent while clients have to say who they are; null in plain. */
+/** Request options for TLS with authentication, or null for plaintext. */
 let secure = null;
 let timer = null;
 let calls = [];
@@ -47,7 +50,7 @@ function start(newPlan) {
   counter = 0;
   shed = 0;
   started = clock();
-  // The rate is kept over time, so that a late timer is made up for.
+  // The number of due requests is computed from the elapsed time, to compensate for late timers.
   timer = setInterval(() => {
     const due = Math.floor(((clock() - started) / 1_000) * plan.ratePerSecond);
     while (counter + shed < due) {
@@ -63,7 +66,7 @@ function speak({ name }) {
   if (name === undefined) return;
   const ca = readFileSync(`${identityFolder}/ca.crt`);
   const options = { keepAlive: true, maxSockets: inFlightMax, timeout: idleTimeoutMs };
-  // The store is reached by its address, and known by its name.
+  // Connects by IP address and verifies the certificate against the cluster's name.
   secure = { agent: new https.Agent(options), ca, servername: name, port: securePort };
 }
 
@@ -74,7 +77,7 @@ function fire(number) {
   void request(isWrite ? 'put' : 'read', key, value, value);
 }
 
-/** Repeats a call on a broken connection if the plan says so, each try a line of its own. */
+/** Sends a request, with up to `plan.retries` retries after connection errors. Records every attempt. */
 async function request(kind, key, value, idempotencyKey) {
   inFlight += 1;
   try {
@@ -112,7 +115,7 @@ function attempt(kind, key, value, idempotencyKey, isLast) {
         response.setEncoding('utf8');
         response.on('data', (chunk) => (body += chunk));
         response.on('end', () => {
-          // A receipt is not kept: the version is in the ETag.
+          // The body of a successful write is not recorded, because the ETag contains the version.
           const kept = isWrite && response.statusCode < 300 ? '' : body.slice(0, 400);
           finish(response.statusCode, response.headers.etag ?? '', kept);
         });
@@ -143,7 +146,7 @@ async function stop({ file, readAll }) {
   timer = null;
   const fired = counter;
   while (inFlight > 0) await new Promise((resolve) => setTimeout(resolve, 50));
-  // What was acknowledged must be there at the end.
+  // A final read of every key lets the checker verify that no acknowledged write was lost.
   for (let index = 0; readAll && index < plan.keys; index += 1) {
     await request('read', `load/${plan.name}/${index}`, '', '');
   }

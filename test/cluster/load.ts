@@ -1,4 +1,4 @@
-/** The load: pods inside the cluster that write and read, driven through `kubectl exec`. */
+/** Deploys load generator pods inside the Kubernetes cluster and controls them through `kubectl exec`. */
 import { readFile } from 'node:fs/promises';
 import { waitFor } from './commands.js';
 import type { Kubernetes } from './kubernetes.js';
@@ -6,17 +6,17 @@ import { parseLoadCalls } from './history-of-load.js';
 import type { LoadCall } from './history-of-load.js';
 
 export interface LoadPlan {
-  /** Part of the keys' names, so that the keys of no two loads are the same. */
+  /** Name of the load. It is part of every key, so that different loads use different keys. */
   name: string;
   targets: { host: string; port: number }[];
   ratePerSecond: number;
   keys: number;
-  /** 0 to 1 */
+  /** Fraction of requests that are writes, from 0 to 1. */
   writeShare: number;
   timeoutMs: number;
-  /** Begins its values, where two loads write the same keys; the name if not given. */
+  /** Prefix of the written values, to distinguish two loads that write the same keys. Defaults to `name`. */
   valuePrefix?: string;
-  /** How often a request is repeated whose connection broke. */
+  /** Maximum number of retries after a connection error. */
   retries: number;
 }
 
@@ -30,14 +30,14 @@ export class Load {
     readonly nodeName: string,
   ) {}
 
-  /** A pod on the given node. */
+  /** Starts a load generator pod on the given node. */
   static async deploy(
     kubernetes: Kubernetes,
     podName: string,
     nodeName: string,
     image: string,
   ): Promise<Load> {
-    // One that an earlier run left may still be busy.
+    // A pod left by an earlier run may still be generating load.
     await kubernetes.kubectl(['delete', 'pod', podName, '--ignore-not-found', '--grace-period=1']);
     const program = await readFile(clientFile, 'utf8');
     const metadata = { name: podName, namespace: kubernetes.namespace };
@@ -59,7 +59,7 @@ export class Load {
     await this.call('start', plan);
   }
 
-  /** By TLS, with the pod's own token, to the store of this name; in plain without one. */
+  /** Switches to TLS and the pod's token, with `name` as the server name. Uses plaintext if it is omitted. */
   async speak(name?: string): Promise<void> {
     await this.call('speak', { name });
   }
@@ -68,7 +68,7 @@ export class Load {
     return this.call('counts', {});
   }
 
-  /** With a last read of every key if `readAll`. */
+  /** Stops the load and returns the recorded calls. If `readAll` is set, first reads every key once more. */
   async stop(readAll = true): Promise<LoadCall[]> {
     const file = '/tmp/history.jsonl';
     await this.call('stop', { file, readAll });
@@ -85,7 +85,7 @@ export class Load {
   }
 }
 
-/** What an application takes that has to say who it is. */
+/** Returns the projected volume sources that a client needs for authentication and TLS. */
 function identity(release: string): object[] {
   return [
     { serviceAccountToken: { audience: 'kvorum', expirationSeconds: 600, path: 'token' } },
@@ -101,7 +101,7 @@ function podSpec(podName: string, nodeName: string, image: string, release: stri
     automountServiceAccountToken: false,
     enableServiceLinks: false,
     securityContext: { runAsNonRoot: true, runAsUser: 1000, seccompProfile: { type: 'RuntimeDefault' } },
-    // It stays where it is while its node is cut off, so that it can tell afterwards what it saw.
+    // Prevents eviction while the node is partitioned, so that the history can be collected afterwards.
     tolerations: [{ operator: 'Exists' }],
     containers: [
       {
@@ -109,7 +109,7 @@ function podSpec(podName: string, nodeName: string, image: string, release: stri
         image,
         imagePullPolicy: 'IfNotPresent',
         command: ['node', '/client/load-client.mjs'],
-        // Who has nothing when workers are busy would take them for slow.
+        // Without reserved resources, busy workers could starve the load generator and appear slow.
         resources: { requests: { cpu: '250m', memory: '256Mi' } },
         volumeMounts: [
           { name: 'client', mountPath: '/client' },

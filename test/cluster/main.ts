@@ -1,7 +1,8 @@
 /**
- * npm test -- --cluster [options] [scenario …]: installs the chart into the cluster that KUBECONFIG names,
- * does harm to it under load, checkers what the clients saw, and prints a table. Ends with "N passed, N
- * failed".
+ * Entry point of the Kubernetes tests: npm test -- --cluster [options] [scenario …]
+ *
+ * Installs the chart into the cluster in KUBECONFIG, injects faults under load, checks the client histories,
+ * and prints a table of results. The last line is "N passed, N failed".
  */
 import { parseArgs } from 'node:util';
 import { canInflict, faultDescriptions, run } from './commands.js';

@@ -1,11 +1,11 @@
-/** Kills the active operator at random moments while something goes on, and notes how soon another acted. */
+/** Kills the active operator at random times during a scenario, and measures how long each takeover takes. */
 import { canInflict, pause } from './commands.js';
 import { killProcessOf } from './faulted-nodes.js';
 import { isReady } from './kubernetes.js';
 import type { Kubernetes, PodView } from './kubernetes.js';
 
 const killsMin = 2;
-/** The first one comes while the harm is fresh. */
+/** Maximum delay before the first kill. It is short, so that the kill overlaps the scenario's own fault. */
 const firstMsMax = 3_000;
 const betweenMsMin = 3_000;
 const betweenMsMax = 15_000;
@@ -24,7 +24,7 @@ export class OperatorKiller {
     this.killing = this.killOnAndOn();
   }
 
-  /** Once it has done something. Answers what, in words. */
+  /** Waits for the minimum number of kills, then stops. Returns a human-readable summary. */
   async stop(): Promise<string> {
     const deadline = performance.now() + killingMsMax;
     while (this.takeoversMs.length < killsMin && performance.now() < deadline) await pause(lookMs);
@@ -45,7 +45,9 @@ export class OperatorKiller {
     }
   }
 
-  /** Not while it is the only one: that one after the other is lost is not what two are there for. */
+  /**
+   * Kills the active operator, unless no standby is ready: two replicas only tolerate one failure at a time.
+   */
   private async killActive(): Promise<void> {
     const { kubernetes } = this;
     const { holder, acquiredAt } = await kubernetes.operatorLease();
@@ -65,7 +67,10 @@ export class OperatorKiller {
     this.takeoversMs.push(Infinity);
   }
 
-  /** A process has no moment to give the Lease back, a pod deleted by force has one. Answers when it was. */
+  /**
+   * Kills the operator's process, which cannot release the Lease, or force-deletes its pod, which leaves it
+   * time to do so. Returns the time of the kill.
+   */
   private async kill(pod: PodView): Promise<number> {
     if (canInflict('NODE_EXEC') && Math.random() < 0.5) {
       const killedAt = Date.now();

@@ -1,4 +1,4 @@
-/** The judge of a restored store, on states made by hand: what it misses would pass for a good backup. */
+/** Tests the restore checker on handwritten states. An error that it missed would let a bad backup pass. */
 import { describe, expect, it } from '@jest/globals';
 import type { HistoryCall } from '../simulation/checkers/history.js';
 import { judgeRestored } from './restored-state.js';
@@ -28,7 +28,7 @@ function read(key: string, value: string, at: number, seq: number): HistoryCall 
   };
 }
 
-/** Two keys, written in turns; the last minute begins at 40,000. */
+/** Alternating writes to two keys. The last minute starts at 40,000 ms. */
 const before = [
   put('a', 'a1', 0, 10, 1),
   put('b', 'b1', 20, 30, 2),
@@ -53,33 +53,33 @@ function foundWith(values: Record<string, string>): Restored['found'] {
   return all.map(([key, value]) => ({ key, value, version: { epoch: 2, seq: 0 } }));
 }
 
-describe('a store that was restored', () => {
-  it('may lack what was written last, and it is told how much that is', () => {
+describe('restored state checker', () => {
+  it('allows the most recent writes to be missing, and reports the loss', () => {
     expect(judged({})).toEqual({ lostMs: 39_990, lostWrites: 2, problems: [] });
   });
 
-  it('lost nothing where all is there', () => {
+  it('reports no loss when all writes are present', () => {
     const found = foundWith({ a: 'a3', b: 'b2' });
     expect(judged({ found })).toEqual({ lostMs: 0, lostWrites: 0, problems: [] });
   });
 
-  it('must have what is old enough', () => {
+  it('detects a missing write that is older than the allowed loss window', () => {
     const { problems } = judged({ lossMsMax: 30_000 });
     expect(problems).toEqual([expect.stringContaining('lost, though old enough: b = b2 (1-4)')]);
   });
 
-  it('must have keys that were there before the backup, as they were', () => {
+  it('detects missing or changed keys that were written before the backup', () => {
     const found = whole.found.filter(({ key }) => key !== 'old');
     expect(judged({ found }).problems).toEqual(['missing, though written before the backup: old']);
     expect(judged({ found: foundWith({ old: 'x' }) }).problems.join()).toContain('old = x, not kept');
   });
 
-  it('must not lack a write that was acknowledged before another began which is there', () => {
+  it('detects a missing write that was acknowledged before a restored write started', () => {
     const { problems } = judged({ found: foundWith({ a: 'a1', b: 'b2' }) });
     expect(problems).toEqual([expect.stringContaining('not of one instant: a = a2 (1-3) is gone, and b2')]);
   });
 
-  it('must not lack what a client had read before', () => {
+  it('detects a missing value that a client read before a restored write started', () => {
     const calls = [before[0], before[1], unanswered('a', 'a2', 50_000), read('a', 'a2', 55_000, 3)];
     const rest = [before[3], before[4]];
     const history = [...calls, ...rest].filter((call) => call !== undefined);
@@ -87,7 +87,7 @@ describe('a store that was restored', () => {
     expect(problems).toEqual([expect.stringContaining('not of one instant: a = a2')]);
   });
 
-  it('may have a write that was never answered, and then has all that was acknowledged before it', () => {
+  it('allows a restored write without a response only if all writes acknowledged before it are restored', () => {
     const history = [...before, unanswered('c', 'c1', 70_000)];
     const found = foundWith({ b: 'b2', c: 'c1' });
     expect(judged({ before: history, found }).problems).toEqual([]);
@@ -97,7 +97,7 @@ describe('a store that was restored', () => {
     );
   });
 
-  it('has nothing that was never written, that was refused, or that belongs to another key', () => {
+  it('detects values that were never written, were rejected, or belong to another key', () => {
     const history = [...before, refused('b', 'b3', 70_000)];
     for (const b of ['x', 'b3', 'a1']) {
       const { problems } = judged({ before: history, found: foundWith({ b }) });
@@ -105,13 +105,13 @@ describe('a store that was restored', () => {
     }
   });
 
-  it('tells each key once', () => {
+  it('detects a key that is listed twice', () => {
     expect(judged({ found: [...whole.found, ...whole.found.slice(0, 1)] }).problems).toEqual([
       'told twice: a',
     ]);
   });
 
-  it('gives no version again, nor a lower one', () => {
+  it('detects reused or lower versions after the restore', () => {
     for (const seq of [4, 5]) {
       const { problems } = judged({ after: [put('b', 'b4', 200_000, 200_010, seq)] });
       expect(problems).toEqual([`a version that is not new: b has 1-${seq} after 1-5`]);
@@ -122,7 +122,7 @@ describe('a store that was restored', () => {
     ]);
   });
 
-  it('is not judged well for want of anything to judge', () => {
+  it('fails when the history has too little data to check', () => {
     expect(judged({ after: [] }).problems).toEqual(['no version was seen after the restore']);
     expect(judged({ lossMsMax: 200_000 }).problems).toEqual(['no write is old enough to be judged']);
   });

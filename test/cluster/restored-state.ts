@@ -1,12 +1,12 @@
 /**
- * Judges what came back from a backup by what the clients saw before everything was lost: how much of it is
- * gone, whether the rest is the state of one instant, and whether versions go on from there.
+ * Checks a restored cluster against the client history from before the disaster: how much data was lost,
+ * whether the rest is a consistent point-in-time state, and whether versions keep increasing.
  */
 import type { Version } from '../../core/protocol/operation.js';
 import { compareVersions, versionText } from '../simulation/checkers/history.js';
 import type { HistoryCall, WriteCall } from '../simulation/checkers/history.js';
 
-/** A key as it was after the restore. */
+/** A key as read after the restore. */
 export interface FoundRow {
   key: string;
   value: string;
@@ -14,33 +14,33 @@ export interface FoundRow {
 }
 
 export interface Restored {
-  /** What the clients saw until all was lost. They delete nothing, and each value is written once. */
+  /** Client history before the disaster. It contains no deletes, and each value is written only once. */
   before: readonly HistoryCall[];
-  /** Written before the backup was begun, and by nobody since: values by their keys. */
+  /** Values, by key, that were written before the backup started and not modified afterwards. */
   settled: ReadonlyMap<string, string>;
-  /** All keys of the clients, in the order in which they were told. */
+  /** All client keys after the restore, in the order in which they were returned. */
   found: readonly FoundRow[];
-  /** What clients saw later. */
+  /** Client history after the restore. */
   after: readonly HistoryCall[];
-  /** What was acknowledged so long before the last write has to be there. */
+  /** Allowed loss window. Writes acknowledged more than this long before the last write must be restored. */
   lossMsMax: number;
 }
 
 export interface Judgement {
-  /** From the first acknowledged write that is gone to the last one of all. */
+  /** Time from the first lost acknowledged write to the last acknowledged write. */
   lostMs: number;
-  /** Acknowledged writes that are gone. */
+  /** Number of acknowledged writes that were lost. */
   lostWrites: number;
   problems: string[];
 }
 
-/** Some client knew at `knownAt` that the key had this version. */
+/** An observation by a client, at time `knownAt`, that the key had this version. */
 interface Sighting {
   key: string;
   value: string;
   version: Version;
   knownAt: number;
-  /** When its write began; Infinity for what was seen by a read. */
+  /** Start time of the write, or Infinity if the version was observed by a read. */
   begunAt: number;
 }
 
@@ -88,7 +88,7 @@ function foundValues({ found }: Restored, problems: Problems): Map<string, strin
   return values;
 }
 
-/** Nothing is there that nobody wrote, and nothing is missing that nobody touched. */
+/** Checks that every restored value was written by a client, and that all `settled` keys are unchanged. */
 function checkOrigin(
   { before, settled }: Restored,
   found: ReadonlyMap<string, string>,
@@ -106,7 +106,7 @@ function checkOrigin(
   }
 }
 
-/** Or may have been. */
+/** Returns whether the call is a write that took effect or may have taken effect. */
 function isWritten(call: HistoryCall): call is WriteCall {
   return call.kind === 'put' && ['applied', 'unknown'].includes(call.result.type);
 }
@@ -122,8 +122,8 @@ function sightingOf(call: HistoryCall): Sighting[] {
 }
 
 /**
- * Whether a version, or a newer one of its key, is there. Undefined where that cannot be told: no client was
- * ever told the version of the value that is.
+ * Returns a function that reports whether an observed version, or a later version of its key, was restored.
+ * That function returns undefined if no client ever saw the version of the restored value.
  */
 function presence(
   sightings: readonly Sighting[],
@@ -138,7 +138,7 @@ function presence(
   };
 }
 
-/** Of those that are there, the one that began last. */
+/** Returns the restored write that started last. */
 function latestWrite(
   before: readonly HistoryCall[],
   sightings: readonly Sighting[],
@@ -151,14 +151,17 @@ function latestWrite(
   };
   for (const sighting of sightings)
     if (isThere(sighting) === true) consider(sighting.value, sighting.begunAt);
-  // Also those that were never answered.
+  // Includes writes that never received a response.
   for (const call of before.filter(isWritten)) {
     if (found.get(call.key) === call.value) consider(call.value, call.invokedAt);
   }
   return latest;
 }
 
-/** A version stands for one value for ever, so all of them are above any that was seen. */
+/**
+ * Checks that all versions after the restore are higher than any seen before it, because a version must never
+ * identify two values.
+ */
 function checkVersionsGoOn(
   before: readonly Sighting[],
   after: readonly FoundRow[],
@@ -175,7 +178,7 @@ function checkVersionsGoOn(
   }
 }
 
-/** Each kind once, with its number and the first example. */
+/** Collects problems by kind, with a count and the first example of each. */
 class Problems {
   private readonly kinds = new Map<string, { count: number; example: string }>();
 

@@ -7,7 +7,7 @@ const port = 9_000;
 
 export interface S3Pod {
   endpoint: string;
-  /** As the data of a credentials Secret. */
+  /** Credentials, in the form of a Secret's data. */
   credentials: Record<string, string>;
 }
 

@@ -1,4 +1,4 @@
-/** The closing table: one line a scenario, with what it cost the clients. */
+/** Formats the final results table, with one row per scenario and its impact on clients. */
 import type { Row } from './trial.js';
 
 const headings = [

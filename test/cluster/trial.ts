@@ -1,6 +1,6 @@
 /**
- * One installation under test and the frame that every scenario shares: start from a whole cluster, let the
- * load run, do the damage, wait until the cluster is whole again, then checker what the clients saw.
+ * The installation under test, and the steps that all scenarios share: wait for full replication, start the
+ * load, inject the fault, wait for full replication again, and check the client history.
  */
 import { mkdir, writeFile } from 'node:fs/promises';
 import path from 'node:path';
@@ -12,44 +12,49 @@ import type { Kubernetes } from './kubernetes.js';
 import { Load } from './load.js';
 import type { LoadPlan } from './load.js';
 
+/** Result of one scenario. A null measurement was not taken. */
 export interface Row {
   scenario: string;
   requests: number | null;
   failed: number | null;
   unavailableMs: number | null;
   replicatedAfterS: number | null;
-  /** What is promised, for the eye: '≤ 2000 ms', '0 failed'. */
+  /** Human-readable target of the scenario, such as '≤ 2000 ms' or '0 failed'. */
   promise: string;
   isPromiseKept: boolean;
-  /** Empty if all is well; anything here fails the run. */
+  /** Any entry fails the test run. */
   problems: string[];
-  /** What went on, for whoever reads the table. */
+  /** Informational notes for the output. */
   remarks: string[];
 }
 
 export interface Expectation {
   /**
-   * No request may fail; beside a disturbance, none before its deadline: how long others take to finish what
-   * was left in the middle is a matter of the machine.
+   * No request may fail. During a `Disturbance`, requests may time out but must not fail earlier, because the
+   * time to complete interrupted work depends on the host.
    */
   failsNothing?: boolean;
-  /** With 429, by workers that others keep busy. */
+  /** Whether 429 responses are tolerated, because other clients keep the workers busy. */
   mayBeRefused?: boolean;
-  /** Told in the table, and never a failure by itself: machines differ. */
+  /**
+   * Target for the longest outage. Missing it is reported but does not fail the test, because hosts differ in
+   * speed.
+   */
   unavailableMsMax?: number;
-  /** Retries on a broken connection that the load may make. */
+  /** Maximum number of retries after a connection error. */
   retries?: number;
 }
 
+/** An additional source of faults that runs concurrently with a scenario. */
 export interface Disturbance {
-  /** Answers what was done, for the row. */
+  /** Stops the disturbance and returns a summary for the scenario's row. */
   stop: () => Promise<string>;
 }
 
 export interface Action {
-  /** On `performance.now()`'s clock: when the harm was done. */
+  /** Time of the fault injection, from `performance.now()`. */
   harmedAt: number;
-  /** Seen by others besides the load, checked together with it. */
+  /** Calls of other clients, which are checked together with those of the load generator. */
   furtherCalls?: LoadCall[];
   problems?: string[];
   remarks?: string[];
@@ -57,17 +62,17 @@ export interface Action {
 
 export interface Installation {
   image: string;
-  /** As `image`, but another: what an upgrade goes to. */
+  /** Image that upgrade scenarios upgrade to. */
   nextImage: string;
-  /** A release before this one, whose chart is its own. */
+  /** Image and Helm chart of an earlier release. */
   earlier: { image: string; chart: string };
   chart: string;
   values: string[];
-  /** For how long careless clients go on at least. */
+  /** Minimum time for which the misbehaving clients run. */
   carelessMinutes: number;
-  /** The store that burns. Its log goes to the target so often: a bucket, or '' for a claim. */
+  /** Settings of the disaster recovery scenario. `target` is a bucket URL, or '' for a PVC. */
   fire: { keys: number; logEverySeconds: number; target: string };
-  /** Where what the clients saw is kept, one file a scenario; '' for nowhere. */
+  /** Directory for the client histories, with one file per scenario. Empty to discard them. */
   histories: string;
 }
 
@@ -76,7 +81,9 @@ const warmUpMs = 4_000;
 const afterwardsMs = 5_000;
 const replicationTimeoutMs = 300_000;
 const loadPod = 'load';
-/** Until another operator has noticed that the active one is gone, and has done its work. */
+/**
+ * Time allowed for a standby operator to detect the loss of the active one, take over, and complete its work.
+ */
 export const operatorLossMsMax = 15_000;
 
 export const openEntry = ['--set', 'cluster.clients.auth=open', '--set', 'cluster.clients.tls=none'];
@@ -88,11 +95,11 @@ export function imageValues(image: string): string[] {
 
 export class Trial {
   readonly rows: Row[] = [];
-  /** Begins what goes on beside each scenario, such as the loss of those who are to notice another loss. */
+  /** Starts a disturbance alongside each scenario, such as killing operators. Null for none. */
   disturb: (() => Disturbance) | null = null;
   private load: Load | null = null;
   private runs = 0;
-  /** So that no two runs against one store write the same keys. */
+  /** Unique ID that keeps test runs against the same cluster from writing the same keys. */
   private readonly id = `run-${Date.now().toString(36)}`;
 
   constructor(
@@ -122,7 +129,10 @@ export class Trial {
     ]);
   }
 
-  /** The node that the load runs on must not be harmed, and it should not be the one that resolves names. */
+  /**
+   * Returns the load generator's node, which scenarios must spare. It is preferably a node that runs cluster
+   * DNS.
+   */
   async loadNode(): Promise<string> {
     return (await this.loadOnSomeNode()).nodeName;
   }
@@ -137,12 +147,12 @@ export class Trial {
     return this.load;
   }
 
-  /** The pod is gone with its namespace. */
+  /** Discards the reference to the load generator after its namespace was deleted. */
   forgetLoad(): void {
     this.load = null;
   }
 
-  /** By address: names are resolved by pods that may be lost as well. */
+  /** Returns the Service's IP address and port. DNS is avoided because its pods may fail too. */
   async serviceTarget(): Promise<{ host: string; port: number }> {
     const { kubernetes } = this;
     const service = await kubernetes.get<{ spec: { clusterIP: string } }>('service', kubernetes.release);
@@ -185,7 +195,7 @@ export class Trial {
     await this.tell(row);
   }
 
-  /** What came of a scenario, and if it failed, how the cluster looks now. */
+  /** Prints the result of a scenario and, if it failed, the current state of the cluster. */
   async tell(row: Row): Promise<void> {
     this.say(rowText(row));
     if (row.problems.length === 0) return;
@@ -240,7 +250,7 @@ export class Trial {
     if (folder === '') return;
     await mkdir(folder, { recursive: true });
     const name = `${this.runs}-${scenario.replaceAll(/[^a-z0-9]+/gi, '-')}.jsonl`;
-    // The load's clock is the machine's, whose zero is found by asking it here, if this is the same machine.
+    // Converts the load generator's monotonic times to wall-clock times. This is only valid on the same host.
     const zeroMs = Date.now() - Number(process.hrtime.bigint() / 1_000n) / 1_000;
     const lines = calls.map((call) =>
       JSON.stringify({ at: new Date(zeroMs + call.startMs).toISOString(), ...call }),
@@ -248,7 +258,10 @@ export class Trial {
     await writeFile(path.join(folder, name), `${lines.join('\n')}\n`);
   }
 
-  /** Whole, and still whole a while later: right after the harm nobody may have noticed it. */
+  /**
+   * Returns the seconds from the fault until full replication, or 0 if replication never degraded. The state
+   * must be stable for a while, because the fault may not have been detected yet.
+   */
   private async replicatedAfterS(harmedAt: number): Promise<number> {
     const steadyMs = 6_000;
     const deadline = performance.now() + replicationTimeoutMs;

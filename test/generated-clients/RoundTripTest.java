@@ -8,7 +8,7 @@ import org.junit.jupiter.api.Test;
 import org.openapitools.client.ApiClient;
 import org.openapitools.client.api.DefaultApi;
 
-/** Stores and reads back with the client that openapi-generator makes for Java. */
+/** Writes and reads back values with the generated Java client. */
 class RoundTripTest {
   @Test
   void storesAndReadsBack() throws Exception {

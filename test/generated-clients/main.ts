@@ -1,6 +1,7 @@
 /**
- * Makes clients from the contract with openapi-generator, compiles them, and has each store and read back all
- * 256 bytes and an empty value. What a language needs and is not on this machine is skipped with a word.
+ * Generates clients from the OpenAPI specification with openapi-generator, compiles them, and checks that
+ * each can write and read back all 256 byte values and an empty value. Languages whose toolchain is not
+ * installed are skipped with a message.
  *
  *   node dist/test/generated-clients/main.js [python typescript go java csharp]
  */
@@ -13,13 +14,13 @@ import { openApi30Document } from '../../node/api/contract/openapi30.js';
 import { RunningApi } from '../integration/api/running-api.js';
 
 interface Language {
-  /** What openapi-generator calls it. */
+  /** Generator name in openapi-generator. */
   generator: string;
   options?: string;
-  /** The program that uses the client, a file or a folder, and where in the client's folder it goes. */
+  /** File or directory of the test program. `place` is its destination within the generated client. */
   program: string;
   place: string;
-  /** Run in the client's folder, one after the other; the first word is what the machine must have. */
+  /** Commands to run in order in the client's directory. The first executable must be installed. */
   commands: string[][];
 }
 
@@ -90,7 +91,7 @@ async function tryLanguage(language: Language, folder: string, jar: string, url:
   const contract = path.join(folder, 'openapi-3.0.json');
   const extra = options === undefined ? [] : ['--additional-properties', options];
   await run('java', ['-jar', jar, 'generate', '-i', contract, '-g', generator, '-o', home, ...extra], quiet);
-  // Its own tests are empty, and for some languages do not compile.
+  // The generated tests are empty, and do not compile in some languages.
   for (const tests of ['test', 'src/test'])
     await rm(path.join(home, tests), { recursive: true, force: true });
   await mkdir(path.join(home, place), { recursive: true });

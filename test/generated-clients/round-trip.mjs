@@ -1,4 +1,4 @@
-// Stores and reads back with the client that openapi-generator makes for TypeScript.
+// Writes and reads back values with the generated TypeScript client.
 import { Blob } from 'node:buffer';
 import { Configuration, DefaultApi } from './compiled/index.js';
 

@@ -1,5 +1,5 @@
-// Stores and reads back with the client that openapi-generator makes for Go.
-// That client refuses to send an empty value.
+// Writes and reads back values with the generated Go client.
+// The generated client cannot send an empty value.
 package openapi
 
 import (

@@ -1,15 +1,19 @@
 /**
- * The commands of scenarios. Workers are named by their numbers; what a command prints has no times in it, so
- * that a transcript changes only when the behaviour does.
+ * Executes scenario commands on a simulated cluster. W is a worker number, and c is the controller. The
+ * output contains no times, so that a transcript changes only when the behavior does.
  *
- *   cluster workers=3 partitions=1 factor=3    a new cluster, ready to be used
- *   put W KEY VALUE [if VERSION|if absent] [request ID]    get W KEY [eventual|atleast VERSION]    delete W
- *   KEY
- *     (with `&` in front: begun, and told of when it is over)
- *   crash W..  power W..  start W..  pause W MS  suspend W MS  twin W  wipe W  full W  room W  damage W
- *   leave W partition 1|2,3,c    one-way 1>2    isolate W    heal     (c: the controller)
- *   drain W  remove W  stay W    controller stop|start    store down|up
- *   run MS    whole    status    rows W    accept    kept    (a loss; stores that are kept for a person)
+ *   cluster workers=3 partitions=1 factor=3    create a cluster and wait until it is ready
+ *   put W KEY VALUE [if VERSION|if absent] [request ID]
+ *   get W KEY [eventual|atleast VERSION]
+ *   delete W KEY                               prefix a request with `&` to run it in the background
+ *   crash W..    power W..    start W..    pause W MS    suspend W MS    leave W
+ *   twin W    wipe W    full W    room W    damage W
+ *   partition 1|2,3,c    one-way 1>2    isolate W    heal
+ *   drain W    remove W    stay W    controller stop|start    store down|up
+ *   run MS    status    rows W
+ *   whole                                      wait until the cluster is fully replicated
+ *   accept                                     confirm the reported data loss
+ *   kept                                       count the local stores retained for manual review
  */
 import { partitionOf } from '../../core/ring/hash.js';
 import { defaultLimits } from '../../core/limits.js';
@@ -61,7 +65,7 @@ function scenarioProfile(sizes: Map<string, number>): Profile {
     },
     applications: noApplications(),
     driftMax: 0,
-    // Epochs count from 1 then.
+    // With an unset clock, epochs start at 1.
     clockSetAt: neverSet,
     slowLinkChance: 0,
     changesAccess: false,
@@ -101,7 +105,7 @@ export class ScenarioCluster {
     this.world?.end();
   }
 
-  /** What the command printed, and what was begun before and is over now. */
+  /** Executes a command. Returns its output, followed by the results of completed background requests. */
   execute(line: string): string[] {
     const [command = '', ...words] = line.split(/\s+/);
     const printed = this.run(command, words, line);
@@ -160,7 +164,7 @@ export class ScenarioCluster {
       if (background !== null) this.told.push(`(${background}) ${text}`);
     };
     const [where = '', key = '', ...rest] = words;
-    // `1old` is the older of two twins.
+    // `1old` selects the older of worker 1's two duplicate processes.
     const run = where.endsWith('old') ? this.node(where.slice(0, -3)).olderTwin : this.node(where).run;
     if (run === null) return ['connection refused'];
     if (kind === 'get') this.read(run, key, rest, done);
@@ -200,7 +204,7 @@ export class ScenarioCluster {
       returnedAt: Infinity,
       result: { type: 'unknown' },
     };
-    // One try: a scenario repeats a request by itself.
+    // A single attempt: scenarios issue retries explicitly.
     present(this.cluster.clients[0]).write(call, Infinity, (answered) => done(writeText(answered)), run);
   }
 
@@ -240,12 +244,12 @@ export class ScenarioCluster {
     }
   }
 
-  /** What the status offers. */
+  /** Confirms the data loss that the controller's status reports. */
   private accept(): string[] {
     const status = this.cluster.controllers[0]?.run?.controller.status();
     const loss = status?.acceptableLoss ?? null;
     if (loss === null) return ['nothing to accept'];
-    // Accepting the loss also gives up the stores of workers that are running but unreachable.
+    // Confirming the loss also abandons the local stores of workers that are running but unreachable.
     for (const { state, storeId } of status?.workers ?? [])
       if (state !== 'ready') this.cluster.lostStores.add(storeId);
     this.cluster.disaster.give(loss.code);

@@ -1,19 +1,20 @@
 /**
- * Runs a scenario: a text of commands, each followed by `----` and the transcript of what came of it, on a
- * small simulated cluster without any chance fault. The same text always gives the same transcript.
+ * Runs scenario files on a small simulated cluster without random faults. A scenario consists of commands,
+ * each group followed by `----` and the transcript of its output. The same commands always produce the same
+ * transcript.
  */
 import { checkVersions } from '../simulation/checkers/version-witness.js';
 import { ScenarioCluster } from './scenario-cluster.js';
 
 interface Step {
   commands: string[];
-  /** What stood before the commands: comments and blank lines. */
+  /** Comment lines that precede the commands. */
   lead: string;
 }
 
 const separator = '----';
 
-/** The text with its transcripts replaced by what the commands do now. */
+/** Runs a scenario and returns its text with the transcripts replaced by the actual output. */
 export function runScenario(text: string): string {
   const cluster = new ScenarioCluster();
   const blocks = parseSteps(text).map(({ lead, commands }) => {

@@ -51,11 +51,11 @@ describe('a watch on an isolated primary', () => {
     return events;
   }
 
-  it('ends, so that its client reconnects to another worker', () => {
+  it('is closed, so that its client reconnects to another worker', () => {
     expect(eventsAfterIsolation()).toEqual(['live', 'ended']);
   });
 
-  it('stays silent when watch-needs-quorum is disabled', () => {
+  it('stays open without events when `watch-needs-quorum` is disabled', () => {
     breakRule('watch-needs-quorum');
     expect(eventsAfterIsolation()).toEqual(['live']);
   });
@@ -81,7 +81,7 @@ it('keeps idle watches open without renewing the read lease', () => {
   run('run 30000');
   expect(watches.map(({ events }) => events)).toEqual(watches.map(() => ['live']));
   const { worker } = primary.run;
-  // One confirmation every two seconds, however many clients watch.
+  // One confirmation every two seconds, regardless of the number of watchers.
   expect(worker.measured.readsByRound + worker.measured.readsByLease).toBeLessThan(20);
   expect(worker.inspect()[0]?.leader?.readAt).toBe(-Infinity);
 });

@@ -1,4 +1,7 @@
-/** The program that writes until it is stopped, and what has to be there afterwards. */
+/**
+ * Shared by the crash tests: the path of the writer process, and assertions on the data that must survive a
+ * crash.
+ */
 import { fileURLToPath } from 'node:url';
 import { expect } from '@jest/globals';
 import { entryContent } from '../../core/protocol/entry.js';
@@ -9,10 +12,12 @@ import { writtenPartitions, writtenValue } from './written-values.js';
 
 export const program = fileURLToPath(new URL('./storage-program.js', import.meta.url));
 
-/** Newest acknowledged position of each partition. */
+/** Highest acknowledged sequence number of each partition. */
 export type Acks = Map<number, number>;
 
-/** Everything acknowledged is there, in the table or in the log, and nothing else than what was written. */
+/**
+ * Asserts that every acknowledged write is in the table or the log, and that all values match those written.
+ */
 export async function expectAll(folder: string, acks: Acks): Promise<void> {
   const store = await open(folder);
   try {

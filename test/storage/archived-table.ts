@@ -1,6 +1,7 @@
 /**
- * A worker's table with the committed entries that led to it, and the archiver that reads it, as they stand
- * beside each other in two processes: here in one, with every message on its way for a moment.
+ * Test harness for full backups: a worker's table, its committed log entries, and the archiver that reads
+ * them. In production the archiver is a separate process; here it runs in-process, and messages are delivered
+ * asynchronously.
  */
 import path from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
@@ -30,15 +31,18 @@ export class ArchivedTable implements ArchivedReplicas {
   readonly target: Target;
   readonly tablePath = path.join(this.folder, 'table.db');
   readonly table = new TableFile(this.tablePath, { newStoreId: 'a1', limits: defaultLimits });
-  /** By partition: all that was committed. */
+  /** All committed entries, by partition. */
   readonly logs = new Map<number, Entry[]>();
-  /** By partition: the log has forgotten all up to here. */
+  /** Sequence number through which the log has been compacted, by partition. */
   readonly trimmed = new Map<number, number>();
   readonly reports: BackupReport[] = [];
   readonly damaged: (number | null)[] = [];
   readonly run: ArchiveRun;
 
-  /** `recipients`: keys of age that backups are encrypted to. `bucket`: where they go, else a folder. */
+  /**
+   * @param recipients - age public keys to encrypt backups to.
+   * @param bucket - The backup target. Defaults to a temporary directory.
+   */
   constructor(fileBytes?: number, recipients: readonly string[] = [], bucket?: Target) {
     const target = bucket ?? new FolderTarget(path.join(this.folder, 'backups'));
     this.target = new KeyedTarget(target, keysFor(recipients, {}));
@@ -63,7 +67,7 @@ export class ArchivedTable implements ArchivedReplicas {
     this.logs.set(partition, log);
   }
 
-  /** The table follows behind. `dataFormat`: what its ring allows. */
+  /** Applies committed entries to the table. `dataFormat` is the format version that the ring allows. */
   apply(partition: number, throughSeq = Infinity, dataFormat = 2): void {
     const entries = (this.logs.get(partition) ?? []).filter(({ seq }) => seq <= throughSeq);
     this.table.apply([{ partition, entries }], dataFormat);
@@ -102,7 +106,7 @@ export class ArchivedTable implements ArchivedReplicas {
     return found();
   }
 
-  /** What a controller would write of it: up to these positions, by partition. */
+  /** Builds the manifest that the controller would write for the given position of each partition. */
   manifest(positions: ReadonlyMap<number, number>, tail: readonly BackupFile[]): Manifest {
     const rows = this.reports.flatMap((report) => (report.type === 'archived' ? report.files : []));
     return {

@@ -27,7 +27,7 @@ afterEach(() => {
   for (const source of opened.splice(0)) source.close();
 });
 
-/** Versions and values of all keys after so many entries. */
+/** Returns the version and value of every key after the first `throughSeq` entries. */
 function stateAt(source: ArchivedTable, partition: number, throughSeq: number): Record<string, string> {
   const state = new Map<string, string>();
   for (const entry of source.logs.get(partition)?.slice(0, throughSeq) ?? []) {
@@ -54,7 +54,7 @@ async function restoredState(source: ArchivedTable, partition: number): Promise<
   }
 }
 
-/** The next of a row of numbers that looks random and is the same in every run. */
+/** Returns a deterministic pseudorandom number generator. */
 function numbers(seed: number): (below: number) => number {
   let state = seed;
   return (below) => {
@@ -74,11 +74,11 @@ function writeSome(source: ArchivedTable, next: (below: number) => number): void
 
 const turnsWithWrites = 800;
 
-/** Archives both partitions while writes go on, to a mark somewhere on the way. */
+/** Backs up both partitions during concurrent writes. Returns the positions of the consistent cut. */
 async function backUp(source: ArchivedTable, next: (below: number) => number): Promise<Map<number, number>> {
   const clients = { areDone: false };
   const writing = (async () => {
-    // On a busy machine a backup takes many more turns: it would never come up with who writes in each.
+    // Writes stop eventually: on a busy host, the backup would never catch up with a continuous writer.
     for (let turn = 0; !clients.areDone; turn += 1) {
       if (turn % 4 === 0 && turn < turnsWithWrites) writeSome(source, next);
       await nextTurn();
@@ -98,11 +98,11 @@ async function backUp(source: ArchivedTable, next: (below: number) => number): P
   return positions;
 }
 
-describe('files of a backup', () => {
-  it('show each partition as it was at the mark, whatever was written meanwhile', async () => {
+describe('backup files', () => {
+  it('contain each partition as of the consistent cut, despite concurrent writes', async () => {
     for (let seed = 1; seed <= 12; seed += 1) {
       const next = numbers(seed);
-      // So small that a partition has many files, each read at another position.
+      // A small file size splits each partition into many files, each read at a different position.
       const source = archivedTable(200 + next(2_000));
       for (let count = 0; count < 20; count += 1) writeSome(source, next);
       for (const partition of [0, 1]) source.write(partition, { key: 'first' });
@@ -116,9 +116,9 @@ describe('files of a backup', () => {
     }
   });
 
-  it('carry remembered replies, content types and the log time', async () => {
+  it('preserve idempotency records, content types and the log time', async () => {
     const source = archivedTable();
-    // Of a store that runs a later release since: each has its replies in another form.
+    // Simulates an upgraded cluster: each data format stores idempotency records differently.
     source.write(0, { key: 'a', idempotencyKey: 'one', contentType: 'text/html', logTime: 1_000 });
     source.apply(0, Infinity, 1);
     source.write(0, { key: 'a', idempotencyKey: 'two', contentType: 'text/html', logTime: 1_000 });
@@ -139,7 +139,7 @@ describe('files of a backup', () => {
     await reader.close();
   });
 
-  it('carry every value byte for byte', async () => {
+  it('preserve every value byte for byte', async () => {
     const source = archivedTable();
     const allBytes = Uint8Array.from({ length: 256 }, (_, byte) => byte);
     const large = Uint8Array.from({ length: 1_500_000 }, (_, at) => (at * 7919) >> 5);
@@ -158,7 +158,7 @@ describe('files of a backup', () => {
     await reader.close();
   });
 
-  it('open with gunzip and sqlite3 alone', async () => {
+  it('can be read with only gunzip and sqlite3', async () => {
     const source = archivedTable();
     source.write(0, { key: 'users/42', value: 'Ada' });
     source.write(0, { key: '\0k hidden' });
@@ -176,7 +176,7 @@ describe('files of a backup', () => {
   });
 });
 
-it('a tail ends in time, whatever of it are rows: answers to transactions are larger than they', () => {
+it('counts idempotency records toward the size limit of a tail file', () => {
   const tail = new TailFile(10_000);
   for (let seq = 1; seq <= 50; seq += 1)
     tail.add(0, [entry(5, seq, { value: '', idempotencyKey: 'x'.repeat(200) })]);
@@ -184,7 +184,7 @@ it('a tail ends in time, whatever of it are rows: answers to transactions are la
   tail.discard();
 });
 
-it('while a target takes its time, nothing keeps the table from emptying its write-ahead log', async () => {
+it('does not block a WAL checkpoint of the table while uploading to the target', async () => {
   const checkpoints: unknown[] = [];
   const target = {
     put() {
@@ -201,8 +201,8 @@ it('while a target takes its time, nothing keeps the table from emptying its wri
   expect(checkpoints).toMatchObject([[{ busy: 0 }]]);
 });
 
-describe('what must not pass for a backup', () => {
-  it('it comes to an end without a mark too, while clients go on writing', async () => {
+describe('backup failure handling', () => {
+  it('finishes without a consistent cut while clients keep writing', async () => {
     const source = archivedTable();
     source.write(0, {});
     source.apply(0);
@@ -221,7 +221,7 @@ describe('what must not pass for a backup', () => {
     expect(source.reports.at(-1)).toMatchObject({ type: 'finished', items: [{ partition: 0 }] });
   });
 
-  it('a partition whose log has gone on without the archive is read anew', async () => {
+  it('reports a partition for rereading when its log was compacted past the archived position', async () => {
     const source = archivedTable();
     source.write(0, {});
     source.apply(0);
@@ -232,7 +232,7 @@ describe('what must not pass for a backup', () => {
     expect(await source.report('lost')).toMatchObject([{ partitions: [0] }]);
   });
 
-  it('a table that shows less than the replica had, since it was emptied, is no base', async () => {
+  it('rejects a table that is behind the replica because it was cleared', async () => {
     const source = archivedTable();
     for (let count = 0; count < 3; count += 1) source.write(0, {});
     source.apply(0, 1);
@@ -243,7 +243,7 @@ describe('what must not pass for a backup', () => {
     expect(await source.report('lost')).toMatchObject([{ reason: expect.stringContaining('taken away') }]);
   });
 
-  it('a file that was cut short, changed or taken away is found', async () => {
+  it('detects a truncated or modified file', async () => {
     const source = archivedTable();
     for (let count = 0; count < 50; count += 1) source.write(0, { value: 'x'.repeat(count) });
     source.apply(0);
@@ -263,7 +263,7 @@ describe('what must not pass for a backup', () => {
     expect(Object.keys(await restoredState(source, 0))).toHaveLength(50);
   });
 
-  it('a manifest is refused where a file that it names is not there in its full length', async () => {
+  it('rejects a manifest that lists a file with a different length', async () => {
     const source = archivedTable();
     source.write(0, {});
     source.write(1, {});
@@ -281,7 +281,7 @@ describe('what must not pass for a backup', () => {
     expect(await listBackups(source.target)).toEqual([]);
   });
 
-  it('entries that are missing between the rows and the mark are noticed by who reads', async () => {
+  it('detects on read that entries are missing between the rows and the consistent cut', async () => {
     const source = archivedTable();
     source.write(1, {});
     for (let count = 0; count < 3; count += 1) source.write(0, { key: 'same' });
@@ -295,7 +295,7 @@ describe('what must not pass for a backup', () => {
     await expect(restoredState(source, 0)).rejects.toThrow('the positions 2 to 3 are missing');
   });
 
-  it('with the rule against gaps broken, an archive with one would go on', async () => {
+  it('accepts a gap in the entries only when `backup-without-gaps` is disabled', async () => {
     const { Archiver } = await import('../../node/backup/archiver.js');
     const { packGroups } = await import('../../node/storage/entry-batch.js');
     const { entries } = await import('./entries.js');
@@ -325,7 +325,7 @@ describe('what must not pass for a backup', () => {
     expect(await lostWith()).toBe(false);
   });
 
-  it('a damaged row is told of, and the partition read elsewhere', async () => {
+  it('reports a corrupt row and abandons the partition on this worker', async () => {
     const source = archivedTable();
     source.write(0, { key: 'a' });
     source.apply(0);

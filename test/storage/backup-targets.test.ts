@@ -1,4 +1,4 @@
-/** What every target does alike, and what each may get wrong. */
+/** Tests the behavior that all backup targets share, and the failure modes of each. */
 import { once } from 'node:events';
 import { readdirSync, statSync, writeFileSync } from 'node:fs';
 import { request } from 'node:http';
@@ -45,7 +45,7 @@ afterEach(() => {
 const keys = new ClusterKeys();
 keys.replace(newKeyLine(), 'this test');
 
-/** A volume that another pod has, which is this process. */
+/** Returns a target on a volume that another pod serves. This process plays the role of that pod. */
 async function handedOut(): Promise<Target> {
   const volume = createClaimServer(new FolderTarget(folder), keys);
   volumes.push(volume);
@@ -61,8 +61,8 @@ const targets: Record<string, () => Promise<Target>> = {
 
 describe.each(Object.entries(targets))('%s', (_name, open) => targetCases(open, () => folder));
 
-describe('a folder', () => {
-  it('is for the eyes of its owner alone, and shows no half file', async () => {
+describe('directory target', () => {
+  it('restricts permissions to the owner and leaves no partial file', async () => {
     const target = await openTarget({ folder: path.join(folder, 'new') });
     await target.put('a/b', Buffer.from('x'));
     expect(statSync(path.join(folder, 'new/a/b')).mode & 0o777).toBe(0o600);
@@ -70,21 +70,21 @@ describe('a folder', () => {
     expect(readdirSync(path.join(folder, 'new/a'))).toEqual(['b']);
   });
 
-  it('lets no name out of it', async () => {
+  it('rejects names that escape the directory', async () => {
     const target = await openTarget({ folder });
     for (const name of ['../x', 'a/../../x', '/x', 'a//x', ''])
       await expect(target.put(name, Buffer.from('x'))).rejects.toMatchObject({ kind: 'refused' });
   });
 
-  it('says what a person has to put right, and tries no longer', async () => {
+  it('fails without retrying on an error that requires an administrator', async () => {
     writeFileSync(path.join(folder, 'file'), '');
     const target = await openTarget({ folder: path.join(folder, 'file') });
     await expect(putChecked(target, 'x', Buffer.from('x'))).rejects.toMatchObject({ kind: 'refused' });
   });
 });
 
-describe('a volume', () => {
-  it('is handed out to who has the key of the cluster, and to nobody else', async () => {
+describe('PVC target', () => {
+  it('serves only clients that have the cluster key', async () => {
     const target = await handedOut();
     await target.put('a', Buffer.from('content'));
     expect(readdirSync(path.join(folder, 'in/it'))).toEqual(['a']);
@@ -96,7 +96,7 @@ describe('a volume', () => {
     await expect(once(socket, 'secureConnect')).rejects.toThrow('does not take this cluster’s key');
   });
 
-  it('writes down what it is sent as it comes, and lets go of what is cut off', async () => {
+  it('streams an upload to disk and deletes it when interrupted', async () => {
     await handedOut();
     const { port } = volumes[0]?.address() as AddressInfo;
     const sending = request({
@@ -105,7 +105,7 @@ describe('a volume', () => {
     });
     sending.on('error', () => undefined);
     sending.write(Buffer.alloc(1_000_000));
-    // What is listed may be gone by the time it is looked at.
+    // A listed file may be deleted before it is examined.
     const bytesOf = (name: string) => statSync(path.join(folder, name), { throwIfNoEntry: false })?.size;
     const bytesThere = () =>
       readdirSync(folder)
@@ -117,7 +117,7 @@ describe('a volume', () => {
     while (bytesThere().length > 0) await nextTurn();
   });
 
-  it('hears to its end what it cannot take, and says why', async () => {
+  it('consumes an upload that it cannot store and reports the reason', async () => {
     const target = await handedOut();
     writeFileSync(path.join(folder, 'in'), 'a file where a folder has to be');
     const large = Buffer.alloc(8_000_000);
@@ -127,27 +127,27 @@ describe('a volume', () => {
     });
   });
 
-  it('lets no name out of it', async () => {
+  it('rejects names that escape the directory', async () => {
     const target = await handedOut();
     await expect(target.put('../../x', Buffer.from('x'))).rejects.toMatchObject({ kind: 'refused' });
   });
 
-  it('says what is missing where a worker has no key', () => {
+  it('reports that the cluster key is required when a worker has none', () => {
     expect(() => inheritedClusterKeys({})).toThrow('requires the cluster key');
   });
 });
 
-describe('a bucket', () => {
+describe('S3 target', () => {
   const open = targets.S3 as () => Promise<Target>;
 
-  it('is tried again while it is busy', async () => {
+  it('retries while the server is busy', async () => {
     const target = await open();
     server.faults.busy = 2;
     await putChecked(target, 'a', Buffer.from('x'));
     expect((await readWhole(target, 'a')).toString()).toBe('x');
   });
 
-  it('is believed only when it gives back what it was given', async () => {
+  it('verifies an upload by reading it back, and retries on a mismatch', async () => {
     const target = await open();
     server.faults.lying = 1;
     server.requests = 0;
@@ -156,21 +156,21 @@ describe('a bucket', () => {
     expect(server.requests).toBe(5);
   });
 
-  it('an answer that is cut off is no content', async () => {
+  it('fails on a truncated response', async () => {
     const target = await open();
     await target.put('a', Buffer.from('a long content'));
     server.faults.cut = 1;
     await expect(readWhole(target, 'a')).rejects.toMatchObject({ kind: 'unreachable' });
   });
 
-  it('that refuses the credentials is not asked for long', async () => {
+  it('fails quickly when the credentials are rejected', async () => {
     const target = await open();
     server.accessKey = 'another';
     await expect(putChecked(target, 'a', Buffer.from('x'))).rejects.toMatchObject({ kind: 'refused' });
     server.accessKey = 'test-key';
   });
 
-  it('is asked with new credentials once there are some, over the connection that there is', async () => {
+  it('picks up rotated credentials and reuses the connection', async () => {
     const bucket = await S3Server.start();
     process.env[credentialsVariable] = folder;
     writeFileSync(path.join(folder, 'AWS_ACCESS_KEY_ID'), 'test-key\n');

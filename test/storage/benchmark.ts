@@ -1,7 +1,10 @@
 /**
- * What storage costs, in time and in CPU, per row: `node dist/test/storage/benchmark.js [--keys N] [--folder
- * DIR]`. With --keys it also fills a store with that many keys of 256 bytes and prints memory and the time of
- * a start. On a busy machine trust the CPU, not the time.
+ * Storage benchmark. Measures elapsed time and CPU time per row.
+ *
+ *   node dist/test/storage/benchmark.js [--keys N] [--folder DIR]
+ *
+ * With --keys, it also fills a local store with N values of 256 bytes and prints memory usage and startup
+ * time. On a busy host, CPU time is more reliable than elapsed time.
  */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -26,7 +29,7 @@ function say(line: string): void {
   process.stdout.write(`${line}\n`);
 }
 
-/** A 24-byte key that is nowhere near the one before it. */
+/** Returns a 24-byte key. Consecutive indexes are scattered across the key space. */
 function keyOf(index: number): string {
   const scattered = Math.imul(index, 0x9e3779b1) >>> 0;
   return `${scattered.toString(16).padStart(8, '0')}-${index.toString().padStart(15, '0')}`;
@@ -42,7 +45,7 @@ async function measure(name: string, rows: number, run: () => unknown): Promise<
   say(`${name.padEnd(44)}${perRow(elapsedUs)} µs/row ${perRow(user + system)} µs CPU/row`);
 }
 
-/** Entries made before the clock starts. */
+/** Builds batches of entries in advance, so that encoding is not measured. */
 function batches(count: number, size: number, fromSeq: number): Entry[][] {
   return Array.from({ length: count }, (_, batch) =>
     Array.from({ length: size }, (_row, index) => {
@@ -118,8 +121,8 @@ async function benchTable(): Promise<void> {
 const partitionCount = 256;
 
 /**
- * Fills a store evenly; what is applied and durable is trimmed off the log, as a worker whose peers are in
- * sync would.
+ * Fills a local store evenly across partitions. If `trimmed` is set, compacts applied and durable entries
+ * from the log, as a worker does when its peers are in sync.
  */
 async function fill(keys: number, trimmed: boolean): Promise<void> {
   const home = path.join(folder, trimmed ? 'filled-trimmed' : 'filled');
@@ -157,7 +160,7 @@ async function fill(keys: number, trimmed: boolean): Promise<void> {
   const opening = async (name: string) =>
     measure(name, 1, async () => (store = await openStore(home, storeOptions())));
   await opening('  start after a clean end (one row = all)');
-  // An unclean end: the log is never told.
+  // Closes the log without recording a clean shutdown.
   await store.table.close();
   await store.log.close(false);
   say(`  resident ${(process.memoryUsage().rss / 1e6).toFixed(0)} MB`);
@@ -174,5 +177,5 @@ if (keys > 0) {
   await fill(keys, true);
 }
 rmSync(folder, { recursive: true, force: true });
-// The folder's lock outlives a store that was not closed whole.
+// The data directory lock is still held, because the local store was not fully closed.
 process.exit(0);

@@ -1,9 +1,9 @@
-/** Strategies of where the log's batches are committed, for tests that have to see all. */
+/** Commit strategies for tests that must cover both inline commits and commits on the log thread. */
 import type { OpenStoreOptions } from '../../node/storage/open-store.js';
 
 export type Strategy = NonNullable<OpenStoreOptions['commitStrategy']>;
 
-/** A few here, a few on the thread. */
+/** Returns a strategy that switches between inline commits and the log thread every three commits. */
 export function alternateStrategies(): Strategy {
   let asked = 0;
   let here = false;
@@ -16,6 +16,7 @@ export function alternateStrategies(): Strategy {
   };
 }
 
+/** Returns a strategy that always commits inline if `here` is true, and otherwise on the log thread. */
 export function always(here: boolean): Strategy {
   return { commitsHere: () => here, took: () => undefined };
 }

@@ -7,7 +7,7 @@ function batch(commandCount: number, bytes: number): BatchSize {
 }
 const small = batch(1, 300);
 
-/** A disk's commits, one every millisecond. */
+/** Feeds simulated commit durations to a `CommitStrategy`, one per millisecond. */
 class Commits {
   readonly commitStrategy = new CommitStrategy();
   now = 0;
@@ -24,8 +24,8 @@ class Commits {
   }
 }
 
-describe('CommitPlace', () => {
-  it('takes a disk for slow until it is known, and for quick when it was', () => {
+describe('CommitStrategy', () => {
+  it('assumes a slow disk until enough fast commits have been measured', () => {
     const commits = new Commits();
     expect(commits.commitsHere).toBe(false);
     commits.take(31, () => 0.2);
@@ -34,13 +34,13 @@ describe('CommitPlace', () => {
     expect(commits.commitsHere).toBe(true);
   });
 
-  it('leaves the commits of a slow disk to the thread', () => {
+  it('commits on the log thread when the disk is slow', () => {
     const commits = new Commits();
     commits.take(1_000, (index) => 2 + (index % 5));
     expect(commits.commitsHere).toBe(false);
   });
 
-  it('does not take waits for a core that the kernel has not told for the disk, not even of seven commits in eight', () => {
+  it('does not mistake unreported CPU waits for disk latency, even in seven of eight commits', () => {
     for (const every of [3, 8]) {
       const commits = new Commits();
       commits.take(320, (index) => (index % every === 0 ? 0.4 : 6));
@@ -48,7 +48,7 @@ describe('CommitPlace', () => {
     }
   });
 
-  it('does not take a disk for quick that seldom is', () => {
+  it('does not treat a disk as fast when most commits are very slow', () => {
     const commits = new Commits();
     commits.take(320, (index) => (index % 3 === 0 ? 0.4 : 60));
     expect(commits.commitsHere).toBe(false);
@@ -56,7 +56,7 @@ describe('CommitPlace', () => {
     expect(commits.commitsHere).toBe(true);
   });
 
-  it('changes its mind only for a clear difference', () => {
+  it('switches with hysteresis', () => {
     const commits = new Commits();
     commits.take(64, () => 1.2);
     expect(commits.commitsHere).toBe(false);
@@ -69,7 +69,7 @@ describe('CommitPlace', () => {
     expect(commits.commitsHere).toBe(true);
   });
 
-  it('leaves a disk that stalls to the thread at once, a hundred times as long as it has stalled', () => {
+  it('moves to the log thread immediately after a stall, for 100 times its duration', () => {
     const commits = new Commits();
     commits.take(40, () => 0.2);
     commits.take(1, () => 700);
@@ -78,7 +78,7 @@ describe('CommitPlace', () => {
     expect(commits.commitsHere).toBe(false);
     commits.take(200, () => 0.2);
     expect(commits.commitsHere).toBe(true);
-    // A short stall does not end the time of a long one.
+    // A short stall does not shorten the penalty of a longer one.
     commits.take(2, (index) => (index === 0 ? 700 : 300));
     commits.take(69_900, () => 0.2);
     expect(commits.commitsHere).toBe(false);
@@ -86,7 +86,7 @@ describe('CommitPlace', () => {
     expect(commits.commitsHere).toBe(true);
   });
 
-  it('leaves large batches to the thread, and checkers a disk by them only if it hangs', () => {
+  it('commits large batches on the log thread, and ignores their duration unless the disk hangs', () => {
     const commits = new Commits();
     const { commitStrategy } = commits;
     commits.take(32, () => 0.2);

@@ -20,7 +20,7 @@ const committedSeq = 50;
 const appliedSeq = 40;
 const trials = 50;
 
-/** Pseudo-random numbers from a seed: the same corruption in every run. */
+/** Returns a seeded pseudorandom number generator, so that every run injects the same corruption. */
 function randomFrom(seed: number): (below: number) => number {
   let state = seed;
   return (below) => {
@@ -30,7 +30,7 @@ function randomFrom(seed: number): (below: number) => number {
 }
 
 function written(partition: number, seq: number): Entry {
-  // Some of them in blocks with others, some over several blocks.
+  // Small entries share a log block, and large entries span several blocks.
   const value = `${partition}-${seq}-`.repeat(seq % 4 === 0 ? 1_000 : 20);
   return entry(5, seq, { value, idempotencyKey: seq % 5 === 0 ? `id-${seq}` : '' });
 }
@@ -50,7 +50,8 @@ function openFiles(folder: string): { log: LogFile; table: TableFile } {
 }
 
 /**
- * The files of a run that ended at once: all in the main files, or the newer half in the write-ahead logs.
+ * Creates the files that a crash leaves behind, with all data in the main files or the newer half in the
+ * WALs.
  */
 function makeImage(image: string, where: 'main' | 'wal'): void {
   const folder = newFolder('memory');
@@ -88,7 +89,7 @@ function flipByte(file: string, at: number, mask: number): void {
   writeFileSync(file, bytes);
 }
 
-/** How one opening of corrupt files ended; every claim that the store makes must be true. */
+/** Outcome of opening corrupt files. In every case, the data that the local store returns must be correct. */
 type Outcome = 'whole' | 'shorter' | 'forgotten' | 'found' | 'lostData' | 'failed';
 
 function checker(folder: string): Outcome {
@@ -104,7 +105,7 @@ function checker(folder: string): Outcome {
     const recovered = recoverStore(log, table);
     return checkOpened(recovered, log, table);
   } catch (error) {
-    // A refusal that names its reason; anything else fails the test.
+    // Only the expected storage errors are acceptable; any other error fails the test.
     const name = error instanceof Error ? error.name : '';
     if (name === 'StoreLostData' || name === 'ForeignStore') return 'lostData';
     if (name === 'StorageFailure') return 'failed';
@@ -115,7 +116,9 @@ function checker(folder: string): Outcome {
   }
 }
 
-/** As `expect(seen).toEqual(expected)`, which would take most of the time of these tests. */
+/**
+ * Faster equivalent of `expect(seen).toEqual(expected)`, which would dominate the run time of these tests.
+ */
 function judge(seen: unknown, expected: unknown): void {
   if (!isDeepStrictEqual(seen, expected)) expect(seen).toEqual(expected);
 }
@@ -147,7 +150,8 @@ function checkOpened(recovered: RecoveredStore, log: LogFile, table: TableFile):
 }
 
 /**
- * False if a row is missing or corrupt and the scrub says so; wrong or missing without a word fails the test.
+ * Returns false if a row is missing or corrupt and the scrub reports it. Wrong data or an unreported loss
+ * fails the test.
  */
 function checkTable(table: TableFile, partition: number, throughSeq: number): boolean {
   let sound = true;
@@ -170,7 +174,7 @@ function checkTable(table: TableFile, partition: number, throughSeq: number): bo
   return false;
 }
 
-it('the scrub looks through a small table more slowly, so that each of its walks takes ten minutes', () => {
+it('scrubs a small table more slowly, so that a pass takes ten minutes', () => {
   const folder = newFolder('memory');
   const table = new TableFile(path.join(folder, 'table.db'), { newStoreId: 'a1', limits: defaultLimits });
   const scrub = new TableScrub(table.database);
@@ -184,7 +188,7 @@ it('the scrub looks through a small table more slowly, so that each of its walks
   removeFolder(folder);
 });
 
-it('the scrub reports that the last page of the rows is damaged, where it looks for their number', () => {
+it('reports corruption of the last page of rows, which the scrub reads to estimate the row count', () => {
   const folder = newFolder('memory');
   const file = path.join(folder, 'table.db');
   const table = new TableFile(file, { newStoreId: 'a1', limits: defaultLimits });
@@ -205,7 +209,7 @@ it('the scrub reports that the last page of the rows is damaged, where it looks 
   removeFolder(folder);
 });
 
-describe.each(['main', 'wal'] as const)('damaged files, newest part in the %s files', (where) => {
+describe.each(['main', 'wal'] as const)('corrupt files, with the latest data in the %s files', (where) => {
   let image: string;
   let folder: string;
   beforeAll(() => {
@@ -226,12 +230,12 @@ describe.each(['main', 'wal'] as const)('damaged files, newest part in the %s fi
     }
   }
 
-  it('are whole as long as nobody touches them', () => {
+  it('recovers all data from unmodified files', () => {
     restore();
     expect(checker(folder)).toBe('whole');
   });
 
-  it.each(files)('with one byte of %s changed: never a wrong answer', (name) => {
+  it.each(files)('never returns wrong data after a bit flip in %s', (name) => {
     const file = path.join(folder, name);
     const random = randomFrom(files.indexOf(name) + 1);
     const outcomes = new Map<Outcome, number>();
@@ -242,14 +246,14 @@ describe.each(['main', 'wal'] as const)('damaged files, newest part in the %s fi
       const outcome = checker(folder);
       outcomes.set(outcome, (outcomes.get(outcome) ?? 0) + 1);
     }
-    // Most of a file is rows: some of it must have been noticed. What a log has newer, or has again, heals by
-    // itself.
+    // Most of a file is row data, so some corruption must be detected. Other files are exempt, because a WAL
+    // supersedes their pages or the log replays their data.
     const isNewest = where === 'main' || name === 'log.db-wal';
     if (isNewest) expect(outcomes.get('whole') ?? 0).toBeLessThan(trials * 0.95);
   });
 
   it.each(files.filter((name) => name.endsWith('-wal')))(
-    'with %s cut short: never a wrong answer',
+    'never returns wrong data after %s is truncated',
     (name) => {
       const file = path.join(folder, name);
       const random = randomFrom(77);
@@ -258,7 +262,8 @@ describe.each(['main', 'wal'] as const)('damaged files, newest part in the %s fi
         if (!existsSync(file) || statSync(file).size === 0) return;
         truncateSync(file, random(statSync(file).size));
         const outcome = checker(folder);
-        // A table that is behind is brought forward; a log that lost its end is for its peers to notice.
+        // A table that is behind is rolled forward from the log. A lost log tail must be detected by the
+        // peers.
         expect(name.startsWith('table') ? ['whole'] : ['whole', 'shorter', 'lostData']).toContain(outcome);
       }
     },

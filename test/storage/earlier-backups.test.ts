@@ -1,4 +1,7 @@
-/** Backups of every release so far: this one restores what clients were told when they were made. */
+/**
+ * Checks that this release restores the backups of every earlier release, with the data that clients saw when
+ * they were created.
+ */
 import { readdirSync } from 'node:fs';
 import path from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from '@jest/globals';
@@ -34,7 +37,7 @@ describe.each(fixturesOf('backup'))('%s', (archive) => {
     return found;
   }
 
-  it('has the newest state, and that of the backup', async () => {
+  it('restores the latest state and the state at the full backup', async () => {
     expect(await restored({ store: '', backup: '' })).toEqual(told.end);
     const manifests = readdirSync(folder, { recursive: true, encoding: 'utf8' }).filter((name) =>
       name.endsWith('manifest.json'),

@@ -1,4 +1,4 @@
-/** Backups that are encrypted: who can read what of them, and what stays open for who looks after them. */
+/** Tests encrypted backups: what requires the private key, and what remains possible without it. */
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { afterEach, expect, it } from '@jest/globals';
@@ -17,7 +17,7 @@ import { pair } from '../support/age-key-pair.js';
 const opened: ArchivedTable[] = [];
 afterEach(() => opened.splice(0).forEach((source) => source.close()));
 
-/** With the key `users/42` in its rows, and `orders/7` in what was written meanwhile. */
+/** Creates an encrypted backup with `users/42` in its rows and `orders/7` in its log tail. */
 async function encryptedBackup(): Promise<ArchivedTable> {
   const source = new ArchivedTable(undefined, [pair.recipient]);
   opened.push(source);
@@ -34,12 +34,12 @@ async function encryptedBackup(): Promise<ArchivedTable> {
   return source;
 }
 
-/** The same files for somebody with this private key. */
+/** Returns the same target, opened with the given private key. */
 function seenWith(source: ArchivedTable, identity: string): Target {
   return new KeyedTarget(source.target, keysFor([], { KVORUM_BACKUP_IDENTITY: identity }));
 }
 
-it('is read with the private key: from its text, its file, or a folder such as a Secret becomes', async () => {
+it('decrypts with a private key given as text, as a file or as a mounted Secret', async () => {
   const source = await encryptedBackup();
   const file = path.join(source.folder, 'key.txt');
   writeFileSync(file, `# public key: ${pair.recipient}\n${pair.identity}\n`);
@@ -57,7 +57,7 @@ it('is read with the private key: from its text, its file, or a folder such as a
   }
 });
 
-it('shows neither keys nor values in any file, and what it has to show without the private key', async () => {
+it('exposes no keys or values in any file, and lists the backup without the private key', async () => {
   const source = await encryptedBackup();
   const folder = path.join(source.target.description, source.backupFolder);
   const names = readdirSync(folder).sort();
@@ -71,7 +71,7 @@ it('shows neither keys nor values in any file, and what it has to show without t
   expect(await survey(source.target, order)).toMatchObject({ reason: '', backups: [{ outcome: 'good' }] });
 });
 
-it('is refused before anything is made of it where the key is missing, or another', async () => {
+it('rejects a missing or wrong private key before the restore starts', async () => {
   const source = await encryptedBackup();
   const { found } = await findBackups(source.target);
   const [backup] = found;
@@ -86,7 +86,7 @@ it('is refused before anything is made of it where the key is missing, or anothe
   expect(() => keysFor(['age1mistyped'], {})).toThrow('is no public key');
 });
 
-it('is verified as far as that goes without the key, and to its end with it', async () => {
+it('verifies file integrity without the private key, and the contents with it', async () => {
   const source = await encryptedBackup();
   const [backup] = (await findBackups(source.target)).found;
   if (backup === undefined) throw new Error('there is no backup');

@@ -1,4 +1,4 @@
-/** Entries and commands for the storage tests. */
+/** Builds log entries and log commands for the storage tests. */
 import { encodeEntry } from '../../core/protocol/entry.js';
 import type { Entry, EntryContent } from '../../core/protocol/entry.js';
 import type { LogCommand } from '../../core/protocol/log-command.js';
@@ -19,7 +19,7 @@ export type EntryParts = Partial<Omit<EntryContent, 'key' | 'value'>> & {
   value?: string | Uint8Array;
 };
 
-/** A put of `value-<seq>` at `key-<seq>`, unless `parts` says otherwise. */
+/** Returns an entry that puts `value-<seq>` at `key-<seq>`. `parts` overrides its fields. */
 export function entry(epoch: number, seq: number, parts: EntryParts = {}): Entry {
   const { key = `key-${seq}`, value = `value-${seq}`, kind = 'put', ...rest } = parts;
   const content: EntryContent = {
@@ -41,7 +41,7 @@ export function entries(epoch: number, fromSeq: number, throughSeq: number): Ent
   return Array.from({ length: throughSeq - fromSeq + 1 }, (_, index) => entry(epoch, fromSeq + index));
 }
 
-/** Of epoch 5, with exactly so many bytes. */
+/** Returns an entry of epoch 5 whose encoding is exactly `bytes` long. */
 export function sized(seq: number, bytes: number): Entry {
   const { length } = entry(5, seq, { value: '' }).bytes;
   return entry(5, seq, { value: 'x'.repeat(bytes - length) });
@@ -61,8 +61,8 @@ export function promise(partition: number, epoch: number): LogCommand {
 }
 
 /**
- * Changes a bit of an entry in the log, where only the entry's own checksum tells. False if it is one of a
- * run, which may lie in another block than its item.
+ * Flips a bit of a log entry, so that only the entry's own checksum detects it. Returns false without a
+ * change if the entry is part of a multi-block record, whose data may be in a different block than its item.
  */
 export function spoilEntry(database: Database.Database, partition: number, seq: number): boolean {
   const slots = database.prepare<[], [number, Uint8Array]>('SELECT slot, block FROM log').raw().all();

@@ -1,4 +1,4 @@
-/** A folder of its own for each test, and the store in it. */
+/** Creates a temporary data directory for each test, and wraps the local store's callbacks in promises. */
 import { oldestFormat } from '../../core/ring/data-format.js';
 import { cpSync, existsSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -9,7 +9,10 @@ import type { LogCommand, LogResult } from '../../core/protocol/log-command.js';
 import { openStore } from '../../node/storage/open-store.js';
 import type { OpenStoreOptions, Store } from '../../node/storage/open-store.js';
 
-/** `memory`: where a sync costs nothing, for tests that bring no power cut of their own. */
+/**
+ * Creates a temporary directory. `memory` uses tmpfs, where fsync is free, for tests that do not simulate
+ * power loss.
+ */
 export function newFolder(where: 'disk' | 'memory' = 'disk'): string {
   const base = where === 'memory' && existsSync('/dev/shm') ? '/dev/shm' : tmpdir();
   return mkdtempSync(path.join(base, 'kvorum-store-'));
@@ -19,7 +22,7 @@ export function removeFolder(folder: string): void {
   rmSync(folder, { recursive: true, force: true });
 }
 
-/** What a crash would leave: the files as they are, without their end being written. */
+/** Copies the database files without closing them, as a crash would leave them. Returns the new directory. */
 export function crashImage(folder: string): string {
   const image = newFolder();
   for (const name of ['log.db', 'log.db-wal', 'table.db', 'table.db-wal']) {

@@ -10,7 +10,10 @@ import { commitStrategies } from './commit-strategies.js';
 
 const diskBytes = 6 * 1024 * 1024;
 
-/** A disk of a few megabytes. Only root may mount one, and not in every container. */
+/**
+ * Mounts a tmpfs of a few megabytes. Returns false on failure: this requires root, and some containers forbid
+ * it.
+ */
 function mountSmallDisk(folder: string): boolean {
   try {
     execFileSync('mount', ['-t', 'tmpfs', '-o', `size=${diskBytes}`, 'tmpfs', folder], { stdio: 'pipe' });
@@ -26,8 +29,8 @@ function freeBytes(folder: string): number {
 }
 
 /**
- * Where no disk can be made: the same with a bound that SQLite keeps, on the log alone and without its
- * threads.
+ * Fallback for when tmpfs cannot be mounted: simulates a full disk with SQLite's page limit, on the log file
+ * only and without threads.
  */
 function withinBound(folder: string): void {
   const log = new LogFile(path.join(folder, 'log.db'), { clusterId: 'c', newStoreId: 'a1', pagesMax: 60 });
@@ -47,7 +50,7 @@ function withinBound(folder: string): void {
   log.close();
 }
 
-describe.each(commitStrategies)('a full disk, the log committed %s', (_, commitStrategy) => {
+describe.each(commitStrategies)('full disk, with the log committed %s', (_, commitStrategy) => {
   let folder: string;
   let mounted = false;
   let opened: Store | null = null;
@@ -61,7 +64,7 @@ describe.each(commitStrategies)('a full disk, the log committed %s', (_, commitS
     removeFolder(folder);
   });
 
-  it('is answered as such, reads go on, and writes go on by themselves when there is room', async () => {
+  it('reports a full disk, keeps serving reads, and accepts writes again when space is freed', async () => {
     if (!mounted) {
       withinBound(folder);
       return;
@@ -102,7 +105,7 @@ describe.each(commitStrategies)('a full disk, the log committed %s', (_, commitS
     expect(await checkpoint(store)).toEqual([{ partition: 1, seq: 41 }]);
   });
 
-  it('takes what fits into the log’s file, which is written over again and again', async () => {
+  it('keeps accepting writes that fit into reused space in the log file', async () => {
     if (!mounted) {
       withinBound(folder);
       return;
@@ -133,7 +136,7 @@ describe.each(commitStrategies)('a full disk, the log committed %s', (_, commitS
     let refused = 0;
     for (let seq = 11; seq <= 100; seq += 1) {
       let status = await write(seq);
-      // The write-ahead log had no room left, and begins anew after this.
+      // The WAL was full. It is reset after this failure, so the retry succeeds.
       if (status === 'full') {
         refused += 1;
         status = await write(seq);
@@ -145,7 +148,7 @@ describe.each(commitStrategies)('a full disk, the log committed %s', (_, commitS
     rmSync(path.join(folder, 'ballast'));
   });
 
-  it('lets a store be closed, which opens again once there is room', async () => {
+  it('closes the local store, and reopens it once space is freed', async () => {
     if (!mounted) {
       withinBound(folder);
       return;
@@ -153,13 +156,13 @@ describe.each(commitStrategies)('a full disk, the log committed %s', (_, commitS
     const data = path.join(folder, 'data');
     const store = await open(data, { commitStrategy: commitStrategy(), walBytes: diskBytes });
     opened = store;
-    // The log has more to move into its file than the table's write-ahead log leaves behind.
+    // The log's checkpoint needs more space than removing the table's WAL frees.
     const entries = Array.from({ length: 10 }, (_, index) =>
       entry(1, index + 1, { value: 'x'.repeat(100_000) }),
     );
     await submitDone(store, [promise(1, 1), sync(1, 1, 0, entries)]);
     await apply(store, 1, entries.slice(0, 1));
-    // The table's thread has done with its files.
+    // Waits until the table thread has finished writing its files.
     await checkpoint(store);
     writeFileSync(path.join(folder, 'ballast'), Buffer.alloc(freeBytes(folder)));
     opened = null;

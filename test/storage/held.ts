@@ -1,4 +1,4 @@
-/** Logs in a database at hand, and what they say that they hold. */
+/** Helpers that open a `LogFile` on an existing database connection and inspect its contents. */
 import { expect } from '@jest/globals';
 import type Database from 'better-sqlite3';
 import type { LogCommand } from '../../core/protocol/log-command.js';
@@ -12,11 +12,12 @@ export function open(database: Database.Database): LogFile {
   return new LogFile(database, { ...identity, verify: true });
 }
 
+/** Returns the epoch and sequence number of every log entry of the partition. */
 export function held(log: LogFile, partition: number): [number, number][] {
   const found: [number, number][] = [];
   const { baseSeq = 0 } = log.replica(partition) ?? {};
   for (;;) {
-    // A read answers with a bounded number of entries.
+    // Each read returns a limited number of entries.
     const some = log.read(partition, baseSeq + found.length + 1, 1e9);
     if (some.length === 0) return found;
     for (const { epoch, seq } of some) found.push([epoch, seq]);
@@ -27,14 +28,14 @@ export function slotCount(database: Database.Database): number {
   return database.prepare<[], number>('SELECT count(*) FROM log').pluck().get() ?? 0;
 }
 
-/** All slots are free once nothing in them counts, and they are numbered without gaps. */
+/** Compacts the whole log, then asserts that all slots are free and numbered without gaps. */
 export function expectAllFree(log: LogFile): void {
   log.commit([1, 2].map((partition) => ({ type: 'trim', partition, throughSeq: 1e9 })));
   const newest = log.database.prepare('SELECT max(slot) FROM log').pluck().get();
   expect([log.freeSlots, newest]).toEqual([slotCount(log.database), slotCount(log.database)]);
 }
 
-/** What a file says, opened anew, with all of its checksums proved. */
+/** Reopens the log, verifies all checksums, and returns the partition's entries as `held` does. */
 export function heldAgain(database: Database.Database, partition: number): [number, number][] {
   const log = open(database);
   expect([...log.corruptSeqs]).toEqual([]);

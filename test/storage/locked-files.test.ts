@@ -1,4 +1,7 @@
-/** Files that another process has locked, as a shell does that writes: the store waits, and loses nothing. */
+/**
+ * Tests database files locked by another process, such as a sqlite3 shell: the local store waits and loses no
+ * data.
+ */
 import { spawn } from 'node:child_process';
 import type { ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
@@ -26,7 +29,7 @@ database.exec(process.argv[2]);
 console.log('done');
 setInterval(() => undefined, 1000);`;
 
-/** Another process runs this on a file, and keeps its transaction open. */
+/** Runs SQL on a database file in another process, which keeps its transaction open. */
 async function inAnotherProcess(file: string, sql: string): Promise<ChildProcess> {
   const given = ['-e', shell, path.join(folder, file), sql];
   const other = spawn(process.execPath, given, { stdio: ['ignore', 'pipe', 'ignore'] });
@@ -40,26 +43,29 @@ async function end(child: ChildProcess): Promise<void> {
   await once(child, 'exit');
 }
 
-describe('files that another process has locked', () => {
-  it.each(['here', 'on the thread'])('a commit made %s is refused, and the next one holds', async (where) => {
-    const locked: HeldFile[] = [];
-    const commitStrategy = { commitsHere: () => where === 'here', took: () => undefined };
-    const store = await open(folder, { commitStrategy, onHeld: (found) => locked.push(found) });
-    await submitDone(store, [promise(1, 5), sync(1, 5)]);
-    const child = await inAnotherProcess('log.db', 'BEGIN IMMEDIATE');
-    const first = append(1, 5, entries(5, 1, 1));
-    expect(await submit(store, [first])).toEqual([{ status: 'locked' }]);
-    expect(locked).toMatchObject([{ file: 'log.db', heldFor: 'written' }]);
-    if (process.platform === 'linux') expect(locked[0]?.heldBy).toContain(`(process ${child.pid})`);
-    await end(child);
-    expect(await submit(store, [first])).toEqual([{ status: 'done' }]);
-    await store.close();
-    const again = await open(folder);
-    expect(again.recovered.replicas).toMatchObject([{ partition: 1, lastSeq: 1 }]);
-    await again.close();
-  });
+describe('database files locked by another process', () => {
+  it.each(['here', 'on the thread'])(
+    'rejects a commit made %s, and accepts the retry after the lock is released',
+    async (where) => {
+      const locked: HeldFile[] = [];
+      const commitStrategy = { commitsHere: () => where === 'here', took: () => undefined };
+      const store = await open(folder, { commitStrategy, onHeld: (found) => locked.push(found) });
+      await submitDone(store, [promise(1, 5), sync(1, 5)]);
+      const child = await inAnotherProcess('log.db', 'BEGIN IMMEDIATE');
+      const first = append(1, 5, entries(5, 1, 1));
+      expect(await submit(store, [first])).toEqual([{ status: 'locked' }]);
+      expect(locked).toMatchObject([{ file: 'log.db', heldFor: 'written' }]);
+      if (process.platform === 'linux') expect(locked[0]?.heldBy).toContain(`(process ${child.pid})`);
+      await end(child);
+      expect(await submit(store, [first])).toEqual([{ status: 'done' }]);
+      await store.close();
+      const again = await open(folder);
+      expect(again.recovered.replicas).toMatchObject([{ partition: 1, lastSeq: 1 }]);
+      await again.close();
+    },
+  );
 
-  it('a table waits, and takes what was asked when it is free', async () => {
+  it('waits for a locked table and applies the entries after the lock is released', async () => {
     const locked: HeldFile[] = [];
     const store = await open(folder, { onHeld: (found) => locked.push(found) });
     await submitDone(store, [promise(1, 5), sync(1, 5), append(1, 5, entries(5, 1, 3))]);
@@ -73,12 +79,12 @@ describe('files that another process has locked', () => {
     await store.close();
   });
 
-  it.each(['log.db', 'table.db'])('closes while %s is locked, and keeps everything', async (file) => {
+  it.each(['log.db', 'table.db'])('closes without data loss while %s is locked', async (file) => {
     const store = await open(folder);
     await submitDone(store, [promise(1, 5), sync(1, 5), append(1, 5, entries(5, 1, 3))]);
     const child = await inAnotherProcess(file, 'BEGIN IMMEDIATE');
     const closing = store.close();
-    // That all ended well is written to the log.
+    // A clean shutdown is recorded in the log, which fails while it is locked.
     if (file === 'log.db') await expect(closing).rejects.toThrow('database is locked');
     else await closing;
     await end(child);
@@ -92,7 +98,7 @@ describe('files that another process has locked', () => {
     ['table.db', 'BEGIN IMMEDIATE'],
     ['log.db', 'PRAGMA locking_mode = EXCLUSIVE; BEGIN IMMEDIATE'],
     ['table.db', 'PRAGMA locking_mode = EXCLUSIVE; BEGIN IMMEDIATE'],
-  ])('a start waits for %s (%s)', async (file, sql) => {
+  ])('waits at startup for a lock on %s (%s)', async (file, sql) => {
     const first = await open(folder);
     await submitDone(first, [promise(1, 5), sync(1, 5), append(1, 5, entries(5, 1, 3))]);
     await first.close();
@@ -107,7 +113,7 @@ describe('files that another process has locked', () => {
     await store.close();
   });
 
-  it('names who goes on reading while the write-ahead log grows, where the system tells', async () => {
+  it('identifies a reader that keeps the WAL growing, on Linux', async () => {
     const held: HeldFile[] = [];
     const store = await open(folder, { walBytes: 4_096, onHeld: (found) => held.push(found) });
     await submitDone(store, [promise(1, 5), sync(1, 5)]);
@@ -121,7 +127,7 @@ describe('files that another process has locked', () => {
     await store.close();
   });
 
-  it('a start does not wait for somebody who reads', async () => {
+  it('does not wait for readers at startup', async () => {
     const first = await open(folder);
     await submitDone(first, [promise(1, 5), sync(1, 5), append(1, 5, entries(5, 1, 3))]);
     for (const file of ['log.db', 'table.db']) {

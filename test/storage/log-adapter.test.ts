@@ -7,7 +7,7 @@ import { append, entries, entry, promise, sync } from './entries.js';
 import { crashImage, newFolder, open, read, removeFolder, submit, submitDone } from './folder.js';
 import { commitStrategies } from './commit-strategies.js';
 
-describe.each(commitStrategies)('the log, committed %s', (where, commitStrategy) => {
+describe.each(commitStrategies)('log adapter, committing %s', (where, commitStrategy) => {
   let folder: string;
   const others: string[] = [];
   beforeEach(() => {
@@ -27,7 +27,7 @@ describe.each(commitStrategies)('the log, committed %s', (where, commitStrategy)
     return image;
   }
 
-  it('answers refusals one by one, and everything in order', async () => {
+  it('rejects commands individually and returns all results in order', async () => {
     const store = await openHere();
     const order: string[] = [];
     const note = (name: string) => (results: { status: string }[]) => {
@@ -42,7 +42,7 @@ describe.each(commitStrategies)('the log, committed %s', (where, commitStrategy)
     await store.close();
   });
 
-  it('commits a note that nothing follows', async () => {
+  it('commits a `note` command even when no other command follows', async () => {
     const store = await openHere();
     await submitDone(store, [promise(1, 5), sync(1, 5, 0, entries(5, 1, 1))]);
     await submitDone(store, [{ type: 'note', commits: [{ partition: 1, seq: 1, acks: [] }] }]);
@@ -53,7 +53,7 @@ describe.each(commitStrategies)('the log, committed %s', (where, commitStrategy)
     await again.close();
   });
 
-  it('puts what waits together into one transaction', async () => {
+  it('batches queued commands into one transaction', async () => {
     const store = await openHere();
     await submitDone(store, [promise(1, 5), sync(1, 5)]);
     const before = store.log.commitCount;
@@ -69,7 +69,7 @@ describe.each(commitStrategies)('the log, committed %s', (where, commitStrategy)
     await store.close();
   });
 
-  it('answers each command for itself, whatever it travelled and was committed with', async () => {
+  it('returns a separate result for each command, regardless of batching', async () => {
     const store = await openHere();
     await submitDone(store, [promise(1, 5), sync(1, 5)]);
     const all: ReturnType<typeof submit>[] = [];
@@ -92,7 +92,7 @@ describe.each(commitStrategies)('the log, committed %s', (where, commitStrategy)
     await store.close();
   });
 
-  it('keeps the write-ahead log small while writes go on', async () => {
+  it('keeps the WAL small during continuous writes', async () => {
     const store = await openHere({ walBytes: 256 * 1024 });
     await submitDone(store, [promise(1, 5), sync(1, 5)]);
     let seq = 0;
@@ -115,12 +115,12 @@ describe.each(commitStrategies)('the log, committed %s', (where, commitStrategy)
       seq,
     ]);
     const { size } = statSync(path.join(folder, 'log.db-wal'));
-    // 20,000 entries were written, about 4 MB of pages and more with those written again and again.
+    // The 20,000 entries amount to about 4 MB of pages, and more with rewritten pages.
     expect(size).toBeLessThan(4 * 1024 * 1024);
     await store.close();
   });
 
-  it('is written where it is said to be', async () => {
+  it('commits on the thread that the strategy selects', async () => {
     const store = await openHere();
     const before = store.log.commitCount;
     await submitDone(store, [promise(1, 5), sync(1, 5)]);
@@ -131,7 +131,7 @@ describe.each(commitStrategies)('the log, committed %s', (where, commitStrategy)
     await store.close();
   });
 
-  it('is durable when it answers', async () => {
+  it('makes a command durable before reporting its result', async () => {
     const store = await openHere();
     await submitDone(store, [promise(1, 5), sync(1, 5)]);
     for (let seq = 1; seq <= 9; seq += 1) {
@@ -143,7 +143,7 @@ describe.each(commitStrategies)('the log, committed %s', (where, commitStrategy)
     await store.close();
   });
 
-  it('reads what was handed in before, whatever comes after', async () => {
+  it('orders a read after all previously submitted commands', async () => {
     const store = await openHere();
     await submitDone(store, [promise(1, 5), sync(1, 5, 0, entries(5, 1, 3))]);
     const seen: Promise<number[]>[] = [];
@@ -155,7 +155,7 @@ describe.each(commitStrategies)('the log, committed %s', (where, commitStrategy)
     look();
     await submitDone(store, [append(1, 5, entries(5, 6, 6))]);
     const [first, second, third] = await Promise.all(seen);
-    // What is durable by then may be among them too.
+    // The result may also include later entries that were durable by then.
     expect(first?.slice(0, 2)).toEqual([2, 3]);
     expect(second?.slice(0, 4)).toEqual([2, 3, 4, 5]);
     expect(third).toEqual([]);
@@ -163,7 +163,7 @@ describe.each(commitStrategies)('the log, committed %s', (where, commitStrategy)
     await store.close();
   });
 
-  it('commits what waits before it lets go of the file', async () => {
+  it('commits queued commands before closing the file', async () => {
     const store = await openHere();
     await submitDone(store, [promise(1, 5), sync(1, 5)]);
     const answered: string[] = [];
@@ -178,7 +178,7 @@ describe.each(commitStrategies)('the log, committed %s', (where, commitStrategy)
     await again.close();
   });
 
-  it('says once that the disk failed, and nothing after it', async () => {
+  it('reports a disk failure once and returns no further results', async () => {
     const failures: Error[] = [];
     const store = await openHere({ onFailure: (error) => failures.push(error) });
     await submitDone(store, [promise(1, 5), sync(1, 5, 0, entries(5, 1, 3))]);

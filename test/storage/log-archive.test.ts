@@ -1,4 +1,7 @@
-/** The archived log as files: written by a worker while clients write, and read back at each of its marks. */
+/**
+ * Tests the files of the log archive: a worker writes them during client writes, and the tests read them back
+ * at each restore point.
+ */
 import { readdirSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
@@ -37,7 +40,7 @@ function stateAt(source: ArchivedTable, partition: number, throughSeq: number): 
   return Object.fromEntries(state);
 }
 
-it('a backup and the log after it are the store as it was at any mark', async () => {
+it('restores the state at every restore point from a full backup and the log archive', async () => {
   const logged = loggedTable(1_500);
   const { source } = logged;
   const write = (count: number) => {
@@ -66,11 +69,11 @@ it('a backup and the log after it are the store as it was at any mark', async ()
   expect(await logged.restored(1)).toEqual(stateAt(source, 1, newest));
   const outside = [...instants.keys()].at(-1) ?? 0;
   await expect(logged.restored(0, outside + 1)).rejects.toThrow(/cannot be restored.*from .* to/);
-  // Nothing of what was read is left behind.
+  // Reading leaves no temporary files behind.
   expect(readdirSync(source.folder).filter((name) => /^(log|backup)-/.test(name))).toEqual([]);
 });
 
-it('is encrypted as the backups are, and read with the same key', async () => {
+it('encrypts the log archive with the same key as full backups', async () => {
   const { recipient, identity } = await newPair();
   const logged = loggedTable(1e6, undefined, [recipient]);
   const { source } = logged;
@@ -92,7 +95,7 @@ it('is encrypted as the backups are, and read with the same key', async () => {
   await expect(logged.restored(0, at)).rejects.toThrow('is encrypted');
 });
 
-it('goes on where a log has gone on without it, and says from where', async () => {
+it('skips ahead when the log was compacted past the archive, and reports the new start position', async () => {
   const logged = loggedTable(1e6);
   const { source } = logged;
   for (let count = 0; count < 5; count += 1) source.write(0, {});
@@ -110,7 +113,7 @@ it('goes on where a log has gone on without it, and says from where', async () =
   ]);
 });
 
-it('while the target is away takes in no more than it can hold, and goes on when it is back', async () => {
+it('limits buffering while the target is unavailable, and resumes when it recovers', async () => {
   let isAway = true;
   const stored = new Map<string, Uint8Array>();
   const target = {
@@ -145,7 +148,7 @@ it('while the target is away takes in no more than it can hold, and goes on when
   expect(stored.size).toBeGreaterThan(2);
 });
 
-it('tells what a key had before, the newest first, also of what two workers have archived', async () => {
+it('returns the version history of a key, latest first and without duplicates from overlapping archives', async () => {
   const logged = loggedTable(1e6);
   const { source } = logged;
   for (const value of ['one', 'two']) source.write(0, { key: 'page', value });
@@ -167,7 +170,7 @@ it('tells what a key had before, the newest first, also of what two workers have
   ]);
 });
 
-it('files that were changed are found before anything is made of them', async () => {
+it('rejects a fetched file whose hash does not match', async () => {
   const logged = loggedTable(1e6);
   logged.source.write(0, {});
   logged.source.apply(0);

@@ -6,7 +6,7 @@ import { append, entries, entry } from './entries.js';
 const nothing = () => undefined;
 
 describe('LogBatches', () => {
-  it('gives nothing that is not due', () => {
+  it('returns no batch until it is flushed', () => {
     const batches = new LogBatches();
     batches.add([append(1, 1, entries(1, 1, 1))], nothing);
     expect(batches.take()).toBeNull();
@@ -18,7 +18,7 @@ describe('LogBatches', () => {
     expect(batches.take()).toBeNull();
   });
 
-  it('bounds a batch by commands and by bytes, and keeps the order', () => {
+  it('limits a batch by command count and size, and preserves the order', () => {
     const batches = new LogBatches();
     for (let index = 0; index < 5_000; index += 1) batches.add([append(index, 1, [])], nothing);
     const large = { value: 'x'.repeat(3 * 1024 * 1024) };
@@ -40,7 +40,7 @@ describe('LogBatches', () => {
     expect(batches.bytes).toBe(0);
   });
 
-  it('lets nothing that comes after a read go before it', () => {
+  it('never moves a command ahead of an earlier read', () => {
     const batches = new LogBatches();
     batches.addRead(nothing);
     batches.addRead(nothing);
@@ -59,7 +59,7 @@ describe('LogBatches', () => {
 });
 
 describe('LogCheckpoints', () => {
-  it('has the bulk moved once, then the rest, and begins anew', () => {
+  it('requests one background checkpoint, then finishes it and starts a new cycle', () => {
     let moves = 0;
     const checkpoints = new LogCheckpoints(100_000, () => (moves += 1));
     for (let commit = 0; commit < 30; commit += 1) checkpoints.wrote(1);
@@ -74,7 +74,7 @@ describe('LogCheckpoints', () => {
     expect(moves).toBe(2);
   });
 
-  it('has nothing moved while the rest is still to be', () => {
+  it('requests no new checkpoint while one is waiting to be finished', () => {
     let moves = 0;
     const checkpoints = new LogCheckpoints(100_000, () => (moves += 1));
     for (let commit = 0; commit < 15; commit += 1) checkpoints.wrote(1);
@@ -83,7 +83,7 @@ describe('LogCheckpoints', () => {
     expect(moves).toBe(1);
   });
 
-  it('tries again sooner if a reader was in the way, and does not wait for a reader for ever', () => {
+  it('retries sooner after a reader blocked the checkpoint, and does not wait indefinitely', () => {
     let moves = 0;
     const checkpoints = new LogCheckpoints(100_000, () => (moves += 1));
     for (let commit = 0; commit < 15; commit += 1) checkpoints.wrote(1);

@@ -19,11 +19,11 @@ interface Found {
   partition: number;
   epoch: number;
   seq: number;
-  /** In base 64: quick to compare. */
+  /** Entry bytes in base64, which is fast to compare. */
   bytes: string;
 }
 
-/** What a record says, as whoever reads it finds it: with no more than the pieces of each entry. */
+/** Decodes the entries of a record as a reader does, fetching only the blocks that each entry needs. */
 function found(blocks: readonly Uint8Array[]): Found[] {
   const [first = new Uint8Array(0)] = blocks;
   const head = readHead(first);
@@ -41,8 +41,8 @@ function asFound(partition: number, { epoch, seq, bytes }: Entry): Found {
 
 const recordNumber = fc.integer({ min: 1, max: 2 ** 53 - 1 });
 
-describe('a block of the log', () => {
-  it('gives back what went in, whatever the sizes', () => {
+describe('log block', () => {
+  it('round-trips entries of any size', () => {
     const sizes = fc.array(fc.integer({ min: 100, max: 2_500 }), { minLength: 1, maxLength: 12 });
     fc.assert(
       fc.property(sizes, recordNumber, (lengths, record) => {
@@ -62,13 +62,13 @@ describe('a block of the log', () => {
     );
   });
 
-  it('holds an entry that just fits', () => {
+  it('accepts an entry up to the exact capacity of the block', () => {
     const most = blockBytes - headBytes - itemBytes;
     expect(new BlockBuilder().fits(sized(1, most))).toBe(true);
     expect(new BlockBuilder().fits(sized(1, most + 1))).toBe(false);
   });
 
-  it('tells of every changed bit in its head and its items', () => {
+  it('detects a bit flip in any byte of the header or the items', () => {
     const builder = new BlockBuilder();
     builder.add(1, entry(5, 1));
     builder.add(2, entry(5, 2));
@@ -83,7 +83,7 @@ describe('a block of the log', () => {
     expect(() => readHead(sound.subarray(1))).toThrow('damaged');
   });
 
-  it('marks what was cut, of one partition alone', () => {
+  it('marks the truncated entries of one partition only', () => {
     const builder = new BlockBuilder();
     for (let seq = 1; seq <= 3; seq += 1)
       for (const partition of [1, 2]) builder.add(partition, entry(5, seq));
@@ -98,12 +98,12 @@ describe('a block of the log', () => {
   });
 });
 
-describe('a run of blocks', () => {
-  it('gives back what went in, whatever the sizes, and wastes no block', () => {
+describe('multi-block record', () => {
+  it('round-trips entries of any size in the minimum number of blocks', () => {
     const size = fc.oneof(
       fc.integer({ min: 70, max: 700 }),
       fc.integer({ min: 2_000, max: 9_000 }),
-      // Entries that end where a block does, or just beyond.
+      // Sizes that end exactly at a block boundary, or just past it.
       fc.constantFrom(
         blockBytes - headBytes - itemBytes,
         blockBytes - headBytes,
@@ -143,7 +143,7 @@ describe('a run of blocks', () => {
     );
   });
 
-  it('is for entries of which no two share a block', () => {
+  it('is used for entries too large for two to share a block', () => {
     const half = (blockBytes - headBytes) / 2 - itemBytes;
     const builder = new BlockBuilder();
     builder.add(1, sized(1, half));
@@ -151,7 +151,7 @@ describe('a run of blocks', () => {
     expect(isLarge(sized(1, half + 1))).toBe(true);
   });
 
-  it('fills eight blocks, items and all, and no ninth', () => {
+  it('fills at most eight blocks, including the items', () => {
     const room = 8 * (blockBytes - headBytes) - 2 * itemBytes;
     const builder = new RunBuilder();
     builder.add(1, sized(1, room - 3_000));
@@ -163,7 +163,7 @@ describe('a run of blocks', () => {
     expect(found(blocks)).toHaveLength(2);
   });
 
-  it('has no more entries than its first block has room for', () => {
+  it('holds only as many entries as there are items that fit in its first block', () => {
     const builder = new RunBuilder();
     let count = 0;
     for (; builder.fits(sized(count + 1, 80)); count += 1) builder.add(1, sized(count + 1, 80));

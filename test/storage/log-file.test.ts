@@ -120,14 +120,14 @@ describe('LogFile', () => {
     }
   });
 
-  it('goes on after a refused command', () => {
+  it('continues a batch after a rejected command', () => {
     const log = open();
     const commands = [...started, append(1, 5, entries(5, 9, 9)), append(1, 5, entries(5, 4, 4))];
     expect(statuses(log.commit(commands))).toEqual(['done', 'done', 'done', 'refused', 'done']);
     expect(seqs(log, 1)).toEqual([1, 2, 3, 4]);
   });
 
-  it('reads back the bytes it was given, from any position and within the bound', () => {
+  it('reads back the stored bytes from any position, within the size limit', () => {
     const log = open();
     log.commit([promise(1, 5), sync(1, 5)]);
     for (let seq = 1; seq <= 2_000; seq += 1) {
@@ -142,7 +142,7 @@ describe('LogFile', () => {
     expect(log.read(2, 1, 1e9)).toEqual([]);
   });
 
-  it('trims, keeps what follows, and writes over what counts no more', () => {
+  it('keeps later entries after compaction and reuses the freed slots', () => {
     const database = new Database(':memory:');
     const log = open(database);
     log.commit([promise(1, 5), sync(1, 5), append(1, 5, entries(5, 1, 1_000))]);
@@ -170,7 +170,7 @@ describe('LogFile', () => {
     ]);
   });
 
-  it('keeps the promise of a deleted replica only because of the rule', () => {
+  it('loses the promise of a deleted replica when `promise-survives-delete` is disabled', () => {
     const log = open();
     log.commit(started);
     breakRule('promise-survives-delete');
@@ -179,7 +179,7 @@ describe('LogFile', () => {
     expect(statuses(log.commit([promise(1, 4)]))).toEqual(['done']);
   });
 
-  it('marks a forgotten replica until it is synced again', () => {
+  it("marks a replica's log as lost until it is synced again", () => {
     const database = new Database(':memory:');
     const log = open(database);
     log.commit([...started, { type: 'loseLog', partition: 1 }]);
@@ -191,7 +191,7 @@ describe('LogFile', () => {
     expect(open(database).recovered(() => 0).replicas[0]).toMatchObject({ lostLog: false, lastSeq: 2 });
   });
 
-  it('remembers what it is told of the store and of others', () => {
+  it('persists the lease, the ring, peer boots, commit positions and acknowledgments', () => {
     const database = new Database(':memory:');
     const log = open(database);
     const run = { id: 'w2', storeId: 'b', bootCount: 3, runId: 'r' };
@@ -224,7 +224,7 @@ describe('LogFile', () => {
     expect(recovered.replicas[0]?.tail.map(({ seq }) => seq)).toEqual([3]);
   });
 
-  it('remembers each store of a peer beside the others, the ones seen last', () => {
+  it('tracks several local stores per peer and keeps the most recently seen', () => {
     const database = new Database(':memory:');
     const log = open(database);
     const run = (storeId: string, bootCount = 1) => ({
@@ -247,7 +247,7 @@ describe('LogFile', () => {
     expect(replicas[0]?.acks).toEqual([ack('a', 3), ack('b', 1)]);
   });
 
-  it('keeps what a file of before knew of its peers', () => {
+  it('preserves peer boots when migrating an older schema', () => {
     const database = new Database(':memory:');
     migrate(database, applicationIds.log, logMigrations.slice(0, 1));
     const run = { id: 'w2', storeId: 'b', bootCount: 3, runId: 'r' };
@@ -256,7 +256,7 @@ describe('LogFile', () => {
     expect(open(database).recovered(() => 0).peerRuns).toEqual([run]);
   });
 
-  it('knows after a start how large the log of each partition is', () => {
+  it('computes the log size of each partition at startup', () => {
     const database = new Database(':memory:');
     const log = open(database);
     const kept = entries(5, 2, 3);
@@ -267,7 +267,7 @@ describe('LogFile', () => {
     expect(sizes).toEqual([kept.reduce((sum, { bytes }) => sum + bytes.length, 0), 0]);
   });
 
-  it('undoes a transaction for which there is no room, and goes on when there is', () => {
+  it('rolls back a transaction when the disk is full, and continues when space is available', () => {
     const database = new Database(':memory:');
     const log = new LogFile(database, { ...identity, pagesMax: 40 });
     log.commit(started);
@@ -290,7 +290,7 @@ describe('LogFile', () => {
     expect(seqs(open(database), 1)).toEqual([1, 2, 3, 4, 5]);
   });
 
-  it('shows keys and values in plain SQL', () => {
+  it('exposes keys and values through a SQL view', () => {
     const log = open();
     const long = 'k'.repeat(700);
     log.commit([
@@ -329,7 +329,7 @@ describe('LogFile', () => {
     ['no-cut-within-synced-epoch', sync(1, 5, 1), []],
     ['delete-at-promise', { type: 'delete', partition: 1, recordEpoch: 4 }, []],
   ] as [Parameters<typeof breakRule>[0], LogCommand, LogCommand[]][])(
-    'refuses only because of the rule %s',
+    'accepts an otherwise rejected command when the safety rule %s is disabled',
     (rule, command, before) => {
       const database = new Database(':memory:');
       const log = open(database);
@@ -338,13 +338,13 @@ describe('LogFile', () => {
       breakRule(rule);
       expect(statuses(log.commit([command]))).toEqual(['done']);
       const reopened = open(database).recovered(() => 0).replicas[0];
-      // How large the log is, is counted when the file is opened.
+      // The log size is only computed when the file is opened.
       const logBytes = reopened?.logBytes ?? -1;
       expect(reopened).toEqual({ ...log.recovered(() => 0).replicas[0], logBytes });
     },
   );
 
-  it('proves entries while opening, and names the newest damaged one', () => {
+  it('verifies entries on open and reports the latest corrupt entry', () => {
     const database = new Database(':memory:');
     open(database).commit([...started, promise(2, 5), sync(2, 5, 0, entries(5, 1, 2))]);
     spoilEntry(database, 1, 2);
@@ -352,7 +352,7 @@ describe('LogFile', () => {
     expect(() => open(database).read(1, 1, 1e9)).toThrow('damaged');
   });
 
-  it('keeps what an entry says', () => {
+  it('preserves the fields of an entry', () => {
     const log = open();
     log.commit([promise(1, 5), sync(1, 5, 0, [entry(5, 1, { key: 'k', value: '' })])]);
     const [read] = log.read(1, 1, 1e9);

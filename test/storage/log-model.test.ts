@@ -7,7 +7,7 @@ import { LogFile } from '../../node/storage/log/log-file.js';
 import { entry } from './entries.js';
 import { newFolder, removeFolder } from './folder.js';
 
-/** The same rules as the log's, over plain lists: what each partition promises and holds. */
+/** Reference model of one partition's log: its promise and its entries, in a plain list. */
 interface ModelReplica {
   promised: number;
   synced: number;
@@ -79,7 +79,7 @@ class Model {
 const partition = fc.integer({ min: 1, max: 3 });
 const epoch = fc.integer({ min: 1, max: 8 });
 const count = fc.integer({ min: 0, max: 5 });
-/** A step before it is known what the log holds: `shift` misses the right position now and then. */
+/** Generates a step relative to the current log. `shift` occasionally makes it miss the correct position. */
 const step = fc.record({
   type: fc.constantFrom(
     'promise',
@@ -98,7 +98,7 @@ const step = fc.record({
   newest: fc.boolean(),
   count,
   shift: fc.constantFrom(0, 0, 0, 0, 1, -1, -2),
-  /** Some fill a block soon, some need several. */
+  /** Includes sizes that fill a block quickly and sizes that span several blocks. */
   valueBytes: fc.constantFrom(8, 8, 8, 300, 1_500, 2_500, 5_000),
 });
 type Step = Parameters<
@@ -156,7 +156,7 @@ describe('LogFile against a model', () => {
   });
   afterAll(() => removeFolder(folder));
 
-  it('answers and holds the same, transaction by transaction, and when it is opened again', () => {
+  it("matches the model's results and contents after each transaction and after reopening", () => {
     const transaction = fc.record({
       steps: fc.array(step, { minLength: 1, maxLength: 6 }),
       then: fc.constantFrom('go on', 'go on', 'reopen', 'reopen', 'no room'),
@@ -188,7 +188,7 @@ describe('LogFile against a model', () => {
             log.close();
             log = new LogFile(file, { ...options, verify: true });
             expect([...log.corruptSeqs]).toEqual([]);
-            // Nothing counts that does not, and nothing is lost for good.
+            // Slot accounting is the same after reopening: no slot leaks and no live slot is freed.
             expect(log.freeSlots).toBe(freeSlots);
           }
           expectSame(log, model);
@@ -202,7 +202,7 @@ describe('LogFile against a model', () => {
     expect(taken).toBeGreaterThan(200);
   });
 
-  /** The same commands first with an entry behind them that does not fit: nothing of them may stay. */
+  /** Commits the commands followed by an entry that does not fit. The whole transaction must roll back. */
   function withoutRoom(log: LogFile, commands: LogCommand[]): void {
     const pages = log.database.pragma('page_count', { simple: true }) as number;
     log.database.pragma(`max_page_count = ${pages + 20}`);

@@ -10,8 +10,8 @@ import { append, entries, entry, promise, sized, sync } from './entries.js';
 import { newFolder, removeFolder } from './folder.js';
 import { began, expectAllFree, held, heldAgain, identity, open, slotCount } from './held.js';
 
-describe('the slots of a log', () => {
-  it('are filled from commit to commit', () => {
+describe('log slots', () => {
+  it('fills a block across several commits', () => {
     const database = new Database(':memory:');
     const log = open(database);
     log.commit(began);
@@ -20,7 +20,7 @@ describe('the slots of a log', () => {
     expect(heldAgain(database, 1)).toHaveLength(60);
   });
 
-  it('change one page with a commit, and no other', () => {
+  it('writes exactly one page per commit', () => {
     const folder = newFolder('memory');
     const file = path.join(folder, 'log.db');
     const log = new LogFile(file, identity);
@@ -34,7 +34,7 @@ describe('the slots of a log', () => {
     removeFolder(folder);
   });
 
-  it('are kept as long as one entry in them counts', () => {
+  it('keeps a slot while any of its entries is live', () => {
     const database = new Database(':memory:');
     const log = open(database);
     log.commit([...began, append(1, 5, entries(5, 1, 5)), append(2, 5, entries(5, 1, 5))]);
@@ -48,14 +48,14 @@ describe('the slots of a log', () => {
     expect(heldAgain(database, 2)).toEqual([[5, 6]]);
   });
 
-  it('hold large entries in pieces, and pieces that nobody needs harm nobody', () => {
+  it('splits large entries across slots, and ignores obsolete pieces', () => {
     const database = new Database(':memory:');
     const log = open(database);
     log.commit([...began, append(1, 5, [entry(5, 1), sized(2, 20_000), sized(3, 9_000), entry(5, 4)])]);
     expect(heldAgain(database, 1)).toHaveLength(4);
     expect(log.read(1, 2, 1)[0]?.bytes).toEqual(sized(2, 20_000).bytes);
     log.commit([{ type: 'trim', partition: 1, throughSeq: 2 }]);
-    // Takes two of the slots of what was trimmed.
+    // Reuses two slots of the compacted entries.
     log.commit([append(2, 5, [sized(1, 6_000)])]);
     expect(heldAgain(database, 1)).toEqual([
       [5, 3],
@@ -65,14 +65,14 @@ describe('the slots of a log', () => {
     expect(open(database).freeSlots).toBe(log.freeSlots);
   });
 
-  it('are filled by large entries of one transaction, one after the other', () => {
+  it('packs the large entries of one transaction contiguously', () => {
     const database = new Database(':memory:');
     const log = open(database);
     log.commit([...began, append(1, 5, entries(5, 1, 2))]);
     const large = (from: number, to: number) =>
       Array.from({ length: to - from + 1 }, (_, index) => sized(from + index, 4_200));
     const before = slotCount(database);
-    // 7 of 4,200 bytes and an item's 21 in 8 blocks, then 5 and a small one in 6.
+    // Seven 4,200-byte entries and their 21-byte items fill 8 blocks; five more and a small entry fill 6.
     log.commit([append(1, 5, large(3, 8)), append(2, 5, [entry(5, 1)]), append(1, 5, large(9, 14))]);
     expect(slotCount(database) - before).toBe(14);
     log.commit([append(1, 5, [entry(5, 15)]), append(2, 5, [entry(5, 2)])]);
@@ -81,14 +81,14 @@ describe('the slots of a log', () => {
       expect(held(one, 2)).toHaveLength(2);
       expect(one.read(1, 7, 1)[0]?.bytes).toEqual(sized(7, 4_200).bytes);
     }
-    // As long as one of them counts all of its slots are needed.
+    // A record keeps all of its slots while any of its entries is live.
     log.commit([{ type: 'trim', partition: 1, throughSeq: 14 }]);
     expect(log.freeSlots).toBeLessThan(14);
     expect(heldAgain(database, 2)).toHaveLength(2);
     expectAllFree(log);
   });
 
-  it('forget what was cut from a run, and keep what went into it before and after', () => {
+  it('drops truncated entries from a multi-block record and keeps the other entries', () => {
     const database = new Database(':memory:');
     const log = open(database);
     log.commit([
@@ -110,7 +110,7 @@ describe('the slots of a log', () => {
     expectAllFree(log);
   });
 
-  it('forget what was cut, and nothing that stands beside it', () => {
+  it('drops truncated entries without affecting other partitions in the same block', () => {
     const database = new Database(':memory:');
     const log = open(database);
     log.commit(began);
@@ -129,10 +129,10 @@ describe('the slots of a log', () => {
     expectAllFree(log);
   });
 
-  it('tell a replica that was emptied from the same positions written anew', () => {
+  it('distinguishes the entries of a deleted replica from new entries at the same positions', () => {
     const database = new Database(':memory:');
     const log = open(database);
-    // All of one transaction, and one block if nobody took care.
+    // A single transaction, so a naive implementation would put all entries into one block.
     log.commit([
       ...began,
       append(1, 5, entries(5, 1, 4)),
@@ -152,33 +152,36 @@ describe('the slots of a log', () => {
   it.each([
     ['a large entry', append(2, 5, [sized(26, 100_000)])],
     ['what is no entry', { type: 'ring', version: 1, bytes: new Uint8Array(100_000) }],
-  ] as [string, LogCommand][])('are as before when there is no room for %s', (_what, tooMuch) => {
-    const database = new Database(':memory:');
-    const log = open(database);
-    log.commit([...began, append(1, 5, entries(5, 1, 12)), append(2, 5, entries(5, 1, 3))]);
-    log.commit([{ type: 'trim', partition: 1, throughSeq: 4 }]);
-    const pages = database.pragma('page_count', { simple: true }) as number;
-    database.pragma(`max_page_count = ${pages + 5}`);
-    const results = log.commit([
-      append(2, 5, entries(5, 4, 5)),
-      sync(1, 6, 6, [entry(6, 7)]),
-      append(2, 5, entries(5, 6, 25)),
-      tooMuch,
-    ]);
-    expect(new Set(results.map(({ status }) => status))).toEqual(new Set(['full']));
-    database.pragma('max_page_count = 100000');
-    expect(held(log, 1)).toEqual(entries(5, 5, 12).map(({ epoch, seq }) => [epoch, seq]));
-    expect(open(database).freeSlots).toBe(log.freeSlots);
-    log.commit([append(1, 5, entries(5, 13, 14)), append(2, 5, entries(5, 4, 9))]);
-    expect(open(database).freeSlots).toBe(log.freeSlots);
-    for (const one of [log, open(database)]) {
-      expect(held(one, 1)).toEqual(entries(5, 5, 14).map(({ epoch, seq }) => [epoch, seq]));
-      expect(held(one, 2)).toHaveLength(9);
-    }
-    expectAllFree(log);
-  });
+  ] as [string, LogCommand][])(
+    'leaves the slots unchanged when there is no space for %s',
+    (_what, tooMuch) => {
+      const database = new Database(':memory:');
+      const log = open(database);
+      log.commit([...began, append(1, 5, entries(5, 1, 12)), append(2, 5, entries(5, 1, 3))]);
+      log.commit([{ type: 'trim', partition: 1, throughSeq: 4 }]);
+      const pages = database.pragma('page_count', { simple: true }) as number;
+      database.pragma(`max_page_count = ${pages + 5}`);
+      const results = log.commit([
+        append(2, 5, entries(5, 4, 5)),
+        sync(1, 6, 6, [entry(6, 7)]),
+        append(2, 5, entries(5, 6, 25)),
+        tooMuch,
+      ]);
+      expect(new Set(results.map(({ status }) => status))).toEqual(new Set(['full']));
+      database.pragma('max_page_count = 100000');
+      expect(held(log, 1)).toEqual(entries(5, 5, 12).map(({ epoch, seq }) => [epoch, seq]));
+      expect(open(database).freeSlots).toBe(log.freeSlots);
+      log.commit([append(1, 5, entries(5, 13, 14)), append(2, 5, entries(5, 4, 9))]);
+      expect(open(database).freeSlots).toBe(log.freeSlots);
+      for (const one of [log, open(database)]) {
+        expect(held(one, 1)).toEqual(entries(5, 5, 14).map(({ epoch, seq }) => [epoch, seq]));
+        expect(held(one, 2)).toHaveLength(9);
+      }
+      expectAllFree(log);
+    },
+  );
 
-  it('are read no further by who was told of a record that was written over since', () => {
+  it('returns no entries from a location whose record has since been overwritten', () => {
     const database = new Database(':memory:');
     const log = open(database);
     log.commit([...began, append(1, 5, entries(5, 1, 5))]);
@@ -191,7 +194,7 @@ describe('the slots of a log', () => {
     expect(reader.read(2, 1, places, 1e9)).toEqual([]);
   });
 
-  it('are read as far as the pieces of an entry are there, and no other piece is asked for', () => {
+  it('returns entries up to the first missing piece, and reads only the pieces that it needs', () => {
     const database = new Database(':memory:');
     const log = open(database);
     log.commit([...began, append(1, 5, [sized(1, 5_000), sized(2, 5_000), sized(3, 5_000)])]);
@@ -207,7 +210,7 @@ describe('the slots of a log', () => {
     ]);
   });
 
-  it('make a store amnesiac of which it cannot be told whose entries are lost', () => {
+  it('fails to open when corruption cannot be attributed to a partition', () => {
     const database = new Database(':memory:');
     open(database).commit([...began, append(1, 5, entries(5, 1, 3))]);
     const spoil = (sql: string) => {
@@ -221,7 +224,7 @@ describe('the slots of a log', () => {
     expect(() => readHead(null)).toThrow('damaged');
   });
 
-  it('show what is lost with a block that another was written over', () => {
+  it('reports the entries lost with an overwritten block', () => {
     const database = new Database(':memory:');
     const log = open(database);
     log.commit([
@@ -238,16 +241,16 @@ describe('the slots of a log', () => {
       copy.prepare('UPDATE log SET block = ? WHERE slot = ?').run(dead.seal(1_000), slot);
       return [...new LogFile(copy, identity).corruptSeqs];
     };
-    // What follows it is there, with a gap before.
+    // The following entries exist, but there is a gap before them.
     expect(spoilt(second)).toEqual([[1, 61]]);
-    // The entries are there, and not all pieces of the record: of each entry in turn.
+    // The items exist but a piece of the record is missing. Each case affects a different entry.
     expect(large?.slots).toHaveLength(5);
     expect(spoilt(large?.slots[1] ?? 0)).toEqual([[1, 61]]);
     expect(spoilt(large?.slots[3] ?? 0)).toEqual([[1, 62]]);
     expect(spoilt(large?.slots[4] ?? 0)).toEqual([[1, 63]]);
   });
 
-  it('give what lies beside a lost piece, and no more', () => {
+  it('returns the entries of a record that a lost piece does not affect', () => {
     const database = new Database(':memory:');
     const log = open(database);
     const large = [1, 2, 3].map((partition) => append(partition, 5, [sized(1, 7_000)]));
@@ -265,7 +268,7 @@ describe('the slots of a log', () => {
   });
 
   it.each([4_028 - 21, 4_028, 2 * 4_028 - 21, 2 * 4_028])(
-    'read an entry of %i bytes, which ends where a block does or begins another',
+    'reads an entry of %i bytes at a block boundary',
     (bytes) => {
       const database = new Database(':memory:');
       const log = open(database);
@@ -279,7 +282,7 @@ describe('the slots of a log', () => {
     },
   );
 
-  it('keep a promise to later records in numbers that are gone from the file', () => {
+  it('does not reuse record numbers that are no longer in the file', () => {
     const database = new Database(':memory:');
     open(database).commit([...began, append(1, 5, entries(5, 1, 50))]);
     const log = open(database);
@@ -291,7 +294,7 @@ describe('the slots of a log', () => {
     expect(heldAgain(database, 2)).toHaveLength(60);
   });
 
-  it('give those of a long log back a part at a time, and all of them', () => {
+  it('frees all slots of a long log incrementally', () => {
     const database = new Database(':memory:');
     const log = open(database);
     log.commit([...began, append(1, 5, entries(5, 1, 50_000)), append(2, 5, entries(5, 1, 9))]);

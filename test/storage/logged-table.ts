@@ -1,6 +1,6 @@
 /**
- * A worker's table and the archiver of its log, with every message on its way for a moment: what a target has
- * of a store that is backed up and whose log is archived.
+ * Test harness for the log archive: a worker's table and its log archiver, with messages delivered
+ * asynchronously. It fills a target with full backups and archived log files.
  */
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { expect } from '@jest/globals';
@@ -24,7 +24,7 @@ export class LoggedTable {
   readonly run: LogRun;
   private named = 0;
 
-  /** `recipients`: keys of age that all of it is encrypted to. */
+  /** @param recipients - age public keys to encrypt all files to. */
   constructor(fileBytes: number, other?: Target, recipients: readonly string[] = []) {
     this.source = new ArchivedTable(undefined, recipients);
     const target = other ?? this.source.target;
@@ -60,7 +60,7 @@ export class LoggedTable {
     return [...this.source.logs].map(([partition, log]) => ({ partition, seq: log.length }));
   }
 
-  /** As the controller has it written; answers the instant. */
+  /** Writes a restore point as the controller would. Returns its time. */
   async mark(sinceSeq = 0): Promise<number> {
     const items = this.positions();
     this.run.order({ type: 'seal', run: 'r', items });
@@ -98,7 +98,7 @@ export class LoggedTable {
     return stored.filter((range) => range.partition === partition);
   }
 
-  /** Of all that there is now; clients have to wait for it. */
+  /** Creates a full backup of the current state. There must be no concurrent writes. */
   async backUp(): Promise<void> {
     const { source } = this;
     const partitions = [...source.logs.keys()];

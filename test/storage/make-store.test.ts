@@ -39,7 +39,7 @@ function partitionOf(partition: number): RestoredPartition {
   };
 }
 
-describe('a store that is made from a backup', () => {
+describe('local store built from a backup', () => {
   let folder: string;
   beforeEach(() => {
     folder = newFolder();
@@ -54,7 +54,7 @@ describe('a store that is made from a backup', () => {
     return { folder: restored.folder, clusterId: 'c', newStoreId: 'b2', limits: defaultLimits, order };
   };
 
-  it('takes the place of the empty one, with new versions, replies and deadlines', async () => {
+  it('replaces the empty local store, with new versions for rows, idempotency records and expiry times', async () => {
     const empty = await open(folder);
     await empty.close();
     const storeId = await makeStore(
@@ -87,7 +87,7 @@ describe('a store that is made from a backup', () => {
     await store.close();
   });
 
-  it('stays beside one that is ordered later, until a ring names one of them', async () => {
+  it('is kept alongside a later restore until a ring selects one of them', async () => {
     await (await open(folder)).close();
     const readOne = (partition: number) => Promise.resolve(partitionOf(partition));
     const first = await makeStore(begin(), readOne, () => undefined);
@@ -105,7 +105,7 @@ describe('a store that is made from a backup', () => {
     await store.close();
   });
 
-  it('goes on where it was cut short', async () => {
+  it('resumes after an interruption', async () => {
     const asked: number[] = [];
     const readOne = (partition: number) => {
       asked.push(partition);
@@ -117,7 +117,7 @@ describe('a store that is made from a backup', () => {
     expect([asked, storeId]).toEqual([[2, 5, 5], 'b2']);
   });
 
-  it('is not whole while a part of it lies in files that are not taken', async () => {
+  it('is not complete while part of its data is still in the WAL', async () => {
     const making = begin();
     const readers: Database.Database[] = [];
     const read = (partition: number) => {
@@ -132,7 +132,7 @@ describe('a store that is made from a backup', () => {
     expect(await makeStore(begin(), read, () => undefined)).toBe('b2');
   });
 
-  it('is taken by the next start if one ended between the two files', async () => {
+  it('finishes installing at the next start after a crash between the two file renames', async () => {
     await (await open(folder)).close();
     const storeId = await makeStore(
       begin(),

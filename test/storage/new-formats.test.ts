@@ -42,12 +42,12 @@ function schemaOf(file: { database: Database.Database }): { number: unknown; has
   return { number: database.pragma('user_version', { simple: true }), hasTable: found !== undefined };
 }
 
-describe('an entry of a new format', () => {
+describe('entry in a new data format', () => {
   let folder: string;
   let log: LogFile;
   let table: TableFile;
 
-  /** Of the later release. */
+  /** Opens the files as the next release would. */
   function openLater(pagesMax?: number): void {
     const bound = pagesMax === undefined ? {} : { pagesMax };
     const paths = { log: path.join(folder, 'log.db'), table: path.join(folder, 'table.db') };
@@ -71,7 +71,7 @@ describe('an entry of a new format', () => {
     removeFolder(folder);
   });
 
-  it('is what closes the way back, no plain one and no newer release', () => {
+  it('upgrades the schema and prevents rollback only when such an entry is written', () => {
     const plain = { log: schemaOf(log), table: schemaOf(table) };
     expect(plain).toEqual({
       log: { number: logSchema, hasTable: false },
@@ -86,7 +86,7 @@ describe('an entry of a new format', () => {
     expect(() => new TableFile(path.join(folder, 'table.db'), identity)).toThrow('newer release');
   });
 
-  it('leaves a file that the release before refuses and does not touch', async () => {
+  it('makes the previous release reject the files without modifying them', async () => {
     log.commit([append(1, 5, [ofNextFormat(2)])]);
     closeBoth();
     const content = () => ({ ...directoryDigests(folder), 'lock.db': '' });
@@ -95,7 +95,7 @@ describe('an entry of a new format', () => {
     expect(content()).toEqual(before);
   });
 
-  it('that finds no room leaves the way back open', async () => {
+  it('still allows rollback if the entry is rejected because the disk is full', async () => {
     closeBoth();
     openLater(1);
     expect(log.commit([append(1, 5, [ofNextFormat(2)])])).toEqual([{ status: 'full' }]);
@@ -105,7 +105,7 @@ describe('an entry of a new format', () => {
     await (await open(folder)).close();
   });
 
-  it('would otherwise be taken for damage by the release before, which forgets the replica', async () => {
+  it('is treated as corruption by the previous release when `guard-before-new-entry` is disabled', async () => {
     breakRule('guard-before-new-entry');
     log.startRun();
     log.commit([append(1, 5, [ofNextFormat(2)])]);

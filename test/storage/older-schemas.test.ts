@@ -38,7 +38,7 @@ describe('a log', () => {
     expect(directoryDigests(folder)).toEqual(before);
   });
 
-  it('that predates data format 2 is not treated as damaged when its table is missing', async () => {
+  it('that predates data format 2 is not treated as corrupt when its table is missing', async () => {
     await createOldStore(folder, format1);
     rmSync(path.join(folder, 'table.db'));
     await expect(open(folder)).rejects.toMatchObject({ name: 'ForeignStore' });
@@ -90,7 +90,7 @@ describe('idempotency records that release 0.2.0 stored as rows', () => {
     expect(database.prepare('SELECT * FROM replies').all()).toEqual([]);
   });
 
-  it('are kept in a staged copy', () => {
+  it('are kept in a staged snapshot', () => {
     const copy = filledTable().openCopy(1);
     const target = new TableFile(new Database(':memory:'), options);
     target.stage(1, { number: 7, atSeq: copy.atSeq, chunk: 0, ...copy.read(1_000_000) });

@@ -1,4 +1,4 @@
-/** Turns the files of a current store into the states that earlier releases leave behind. */
+/** Converts the files of a current local store into the states that earlier releases leave behind. */
 import { cpSync } from 'node:fs';
 import path from 'node:path';
 import type Database from 'better-sqlite3';
@@ -19,7 +19,7 @@ export interface OldLog {
   isKilled: boolean;
 }
 
-/** Creates a store of cluster `c` in `target`, with a log in the given state. */
+/** Creates a local store of cluster `c` in `target`, with a log in the given state. */
 export async function createOldStore(target: string, state: OldLog): Promise<void> {
   const folder = newFolder();
   await (await open(folder)).close();

@@ -31,7 +31,7 @@ describe('openStore', () => {
   }
 
   /**
-   * Five entries in partition 1, three of them known to be committed, two applied and durable in the table.
+   * Writes five entries to partition 1. Three are known to be committed, and two are durable in the table.
    */
   async function fill(store: Store): Promise<void> {
     await submitDone(store, [promise(1, 5), sync(1, 5), append(1, 5, entries(5, 1, 5))]);
@@ -40,7 +40,7 @@ describe('openStore', () => {
     await submitDone(store, [{ type: 'note', commits: [{ partition: 1, seq: 3, acks: [] }] }, promise(2, 1)]);
   }
 
-  it('makes a store, and finds it again with its boot count counted', async () => {
+  it('creates a local store, and increments its boot count when it is reopened', async () => {
     const first = await open(folder);
     expect(first.recovered).toMatchObject({
       storeId: 'a1',
@@ -55,7 +55,7 @@ describe('openStore', () => {
     await second.close();
   });
 
-  it('opens while somebody reads its files, and loses nothing', async () => {
+  it('opens without data loss while other connections read its files', async () => {
     const store = await open(folder);
     await fill(store);
     const image = imageOf(folder);
@@ -72,7 +72,7 @@ describe('openStore', () => {
     await last.close();
   });
 
-  it('follows a link to a log that was moved to another disk', async () => {
+  it('follows a symlink to a log on another disk', async () => {
     await (await open(folder)).close();
     const disk = newFolder();
     others.push(disk);
@@ -86,36 +86,33 @@ describe('openStore', () => {
     await again.close();
   });
 
-  it.each(['closed', 'crashed'])(
-    'comes back with everything, the table brought forward, after it %s',
-    async (how) => {
-      const store = await open(folder);
-      await fill(store);
-      const image = imageOf(folder);
-      await store.close();
-      const again = await open(how === 'closed' ? folder : image);
-      expect(again.recovered.replicas).toMatchObject([
-        {
-          partition: 1,
-          promisedEpoch: 5,
-          syncedEpoch: 5,
-          baseSeq: 0,
-          lastSeq: 5,
-          commitSeq: 3,
-          appliedSeq: 3,
-        },
-        { partition: 2, promisedEpoch: 1, syncedEpoch: 0, lastSeq: 0, appliedSeq: 0, tail: [] },
-      ]);
-      expect(again.recovered.replicas[0]?.tail.map(({ seq }) => seq)).toEqual([4, 5]);
-      expect(valueOf(again, 1, 'key-3')).toBe('value-3');
-      expect(valueOf(again, 1, 'key-4')).toBeNull();
-      expect((await read(again, 1, 2)).map(({ seq }) => seq)).toEqual([2, 3, 4, 5]);
-      await submitDone(again, [append(1, 5, entries(5, 6, 6))]);
-      await again.close();
-    },
-  );
+  it.each(['closed', 'crashed'])('recovers all data and rolls the table forward after it %s', async (how) => {
+    const store = await open(folder);
+    await fill(store);
+    const image = imageOf(folder);
+    await store.close();
+    const again = await open(how === 'closed' ? folder : image);
+    expect(again.recovered.replicas).toMatchObject([
+      {
+        partition: 1,
+        promisedEpoch: 5,
+        syncedEpoch: 5,
+        baseSeq: 0,
+        lastSeq: 5,
+        commitSeq: 3,
+        appliedSeq: 3,
+      },
+      { partition: 2, promisedEpoch: 1, syncedEpoch: 0, lastSeq: 0, appliedSeq: 0, tail: [] },
+    ]);
+    expect(again.recovered.replicas[0]?.tail.map(({ seq }) => seq)).toEqual([4, 5]);
+    expect(valueOf(again, 1, 'key-3')).toBe('value-3');
+    expect(valueOf(again, 1, 'key-4')).toBeNull();
+    expect((await read(again, 1, 2)).map(({ seq }) => seq)).toEqual([2, 3, 4, 5]);
+    await submitDone(again, [append(1, 5, entries(5, 6, 6))]);
+    await again.close();
+  });
 
-  it('ends once, for everyone who asks for it', async () => {
+  it('allows repeated and concurrent calls to close', async () => {
     const store = await open(folder);
     await Promise.all([store.close(), store.close()]);
     await store.close();
@@ -124,7 +121,7 @@ describe('openStore', () => {
     await again.close();
   });
 
-  it('lets one process in at a time', async () => {
+  it('allows only one process to open the data directory', async () => {
     const store = await open(folder);
     await expect(open(folder)).rejects.toMatchObject({ name: 'StoreLocked' });
     expect(() => putStoreAside(folder, 'c', '')).toThrow('in use');
@@ -132,25 +129,28 @@ describe('openStore', () => {
     await (await open(folder)).close();
   });
 
-  it('refuses the files of another cluster', async () => {
+  it('rejects the files of another cluster', async () => {
     await (await open(folder)).close();
     await expect(open(folder, { clusterId: 'other' })).rejects.toMatchObject({ name: 'ForeignStore' });
     await (await open(folder)).close();
   });
 
-  it.each(['log.db', 'table.db'])('is amnesiac without %s, until it is put aside', async (name) => {
-    const store = await open(folder);
-    await fill(store);
-    await store.close();
-    rmSync(path.join(folder, name));
-    await expect(open(folder, { newStoreId: 'b2' })).rejects.toMatchObject({ name: 'StoreLostData' });
-    expect(putStoreAside(folder, 'c', '')).toHaveLength(1);
-    const fresh = await open(folder, { newStoreId: 'b2' });
-    expect(fresh.recovered).toMatchObject({ storeId: 'b2', bootCount: 1, replicas: [] });
-    await fresh.close();
-  });
+  it.each(['log.db', 'table.db'])(
+    'reports data loss when %s is missing, until the local store is quarantined',
+    async (name) => {
+      const store = await open(folder);
+      await fill(store);
+      await store.close();
+      rmSync(path.join(folder, name));
+      await expect(open(folder, { newStoreId: 'b2' })).rejects.toMatchObject({ name: 'StoreLostData' });
+      expect(putStoreAside(folder, 'c', '')).toHaveLength(1);
+      const fresh = await open(folder, { newStoreId: 'b2' });
+      expect(fresh.recovered).toMatchObject({ storeId: 'b2', bootCount: 1, replicas: [] });
+      await fresh.close();
+    },
+  );
 
-  it('never begins a store beside what is left of another', async () => {
+  it('does not create a local store next to the leftover WAL files of another', async () => {
     const store = await open(folder);
     await fill(store);
     const image = imageOf(folder);
@@ -164,7 +164,7 @@ describe('openStore', () => {
     await (await open(image, { newStoreId: 'b2' })).close();
   });
 
-  it('keeps every store that was put aside', async () => {
+  it('keeps every quarantined local store', async () => {
     for (const newStoreId of ['a1', 'b2', 'c3']) {
       await (await open(folder, { newStoreId })).close();
       putStoreAside(folder, 'c', '');
@@ -175,7 +175,7 @@ describe('openStore', () => {
     }
   });
 
-  it('is amnesiac if a file is from another store, or older than the other', async () => {
+  it('reports data loss when one file is stale or belongs to another local store', async () => {
     const store = await open(folder);
     await fill(store);
     const older = imageOf(folder);
@@ -203,7 +203,7 @@ describe('openStore', () => {
     await (await open(folder)).close();
   });
 
-  it('makes a store that was only half made anew', async () => {
+  it('recreates a local store whose creation was interrupted', async () => {
     await (await open(folder)).close();
     renameSync(path.join(folder, 'log.db'), path.join(folder, 'log.db.new'));
     const store = await open(folder, { newStoreId: 'b2' });
@@ -214,7 +214,7 @@ describe('openStore', () => {
   it.each([
     ['before the log switched', false, 'old-1'],
     ['after the log switched', true, 'new-1'],
-  ])('finishes or drops a copy staged whole when it ended %s', async (_when, switched, expected) => {
+  ])('installs or discards a fully staged snapshot after a crash %s', async (_when, switched, expected) => {
     const source = await open(folder);
     await submitDone(source, [promise(1, 5), sync(1, 5, 0, [entry(5, 1, { key: 'new-1' })])]);
     await apply(source, 1, [entry(5, 1, { key: 'new-1' })]);
@@ -256,7 +256,7 @@ describe('openStore', () => {
     partly.close();
   });
 
-  it('reports damage in the table that its scrub comes across', async () => {
+  it('reports table corruption found by the scrub', async () => {
     const found: (number | null)[] = [];
     const store = await open(folder, { scrubRowsPerSecond: 10_000, onCorruption: (one) => found.push(one) });
     await submitDone(store, [promise(1, 5), sync(1, 5, 0, entries(5, 1, 9))]);
@@ -271,7 +271,7 @@ describe('openStore', () => {
     await store.close();
   });
 
-  it('fails when it meets damage in the log, and has forgotten the replica or its log when it is back', async () => {
+  it('fails on log corruption, and discards the replica or its corrupt entries on restart', async () => {
     const failures: Error[] = [];
     const store = await open(folder, { onFailure: (error) => failures.push(error) });
     await fill(store);
@@ -299,7 +299,7 @@ describe('openStore', () => {
     await again.close();
   });
 
-  it('keeps the rows of a replica whose log was damaged until a copy has replaced them', async () => {
+  it('keeps the rows of a replica with a corrupt log until a snapshot replaces them', async () => {
     const store = await open(folder);
     await fill(store);
     const image = imageOf(folder);
@@ -327,7 +327,7 @@ describe('openStore', () => {
     await whole.close();
   });
 
-  it('can be looked into with the sqlite3 tool while it runs', async () => {
+  it('lets another process query its files with SQLite while it is open', async () => {
     const store = await open(folder);
     await fill(store);
     const ask = (file: string, sql: string) => {

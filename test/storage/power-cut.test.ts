@@ -1,8 +1,7 @@
 /**
- * What is on a disk when the power goes. Of a file system on a disk image, whatever was not synced is still
- * in the kernel's memory and not in the image: so the writer is paused, the image copied, and the copy is
- * what a start finds. Where none may be mounted, the files are copied, which is as if the process alone had
- * ended.
+ * Tests durability across power loss. The writer runs on a loop-mounted disk image, where unsynced data is
+ * still in the page cache and not in the image. The test pauses the writer, copies the image, and opens the
+ * copy. If mounting is not permitted, it copies the files instead, which only simulates a process crash.
  */
 import { execFileSync, spawn } from 'node:child_process';
 import type { ChildProcess } from 'node:child_process';
@@ -23,20 +22,22 @@ function run(command: string, ...of: string[]): void {
   execFileSync(command, of, { stdio: 'pipe' });
 }
 
-/** An empty disk, with a journal. */
+/** Creates an empty disk image with a journaling file system. */
 function makeDisk(image: string): void {
   writeFileSync(image, '');
   truncateSync(image, diskBytes);
   run('mkfs.ext4', '-q', image);
 }
 
-/** Nobody commits the journal for a minute unless asked. */
+/**
+ * Mounts the image with a 60-second journal commit interval, so that only explicit syncs commit the journal.
+ */
 function mount(image: string, folder: string): void {
   mkdirSync(folder, { recursive: true });
   run('mount', '-o', 'loop,commit=60', image, folder);
 }
 
-describe('a power cut', () => {
+describe('power loss', () => {
   let folder: string;
   let writer: ChildProcess | null = null;
   const mounted: string[] = [];
@@ -45,7 +46,10 @@ describe('a power cut', () => {
     mount(inFolder(`${name}.img`), inFolder(name));
     mounted.push(inFolder(name));
   };
-  /** Only root may, and not in every container. */
+  /**
+   * Creates and mounts a disk image. Returns false on failure: this requires root, and some containers forbid
+   * it.
+   */
   const attachNew = (name: string) => {
     try {
       makeDisk(inFolder(`${name}.img`));
@@ -67,7 +71,7 @@ describe('a power cut', () => {
     removeFolder(folder);
   });
 
-  it('takes nothing that was acknowledged', async () => {
+  it('loses no acknowledged write', async () => {
     const isDisk = attachNew('live');
     const cut = (name: string) => {
       if (isDisk) run('cp', '--sparse=always', inFolder('live.img'), inFolder(`${name}.img`));
@@ -97,7 +101,7 @@ describe('a power cut', () => {
     for (const [index, known] of atCut.entries()) {
       if (isDisk) {
         attach(`cut-${index}`);
-        // The copy is without what was not synced, or this proves nothing.
+        // The test is only meaningful if the copy lacks unsynced data.
         const unsynced = inFolder(`cut-${index}/unsynced-${index}`);
         expect(existsSync(unsynced) && statSync(unsynced).size > 0).toBe(false);
       }

@@ -10,8 +10,8 @@ import { newFolder, open, removeFolder } from './folder.js';
 import { itWith } from '../support/needs.js';
 
 /**
- * Starts the writer, kills it `killAfterMs` after its first acknowledgement (or after its start, if
- * negative).
+ * Starts the writer and kills it `killAfterMs` after its first acknowledgment, or after its start if the
+ * value is negative. Returns the number of acknowledgments.
  */
 async function writeAndKill(folder: string, killAfterMs: number, acks: Acks): Promise<number> {
   const child = spawn(process.execPath, [program, 'write', folder], { stdio: ['ignore', 'pipe', 'inherit'] });
@@ -31,7 +31,7 @@ async function writeAndKill(folder: string, killAfterMs: number, acks: Acks): Pr
   return count;
 }
 
-/** Runs a writer under something that breaks its disk; answers the last line that it says. */
+/** Runs the writer under a command that injects disk errors. Returns the writer's last line of output. */
 async function writeUntilBroken(command: string, commandArguments: string[], acks: Acks): Promise<string> {
   const child = spawn(command, commandArguments, { stdio: ['ignore', 'pipe', 'inherit'] });
   const ended = once(child, 'exit');
@@ -45,7 +45,7 @@ async function writeUntilBroken(command: string, commandArguments: string[], ack
   return last;
 }
 
-/** Syncs of the log's write-ahead file between two marks of the program. */
+/** Counts the syncs of the log's WAL file between two markers in an strace output. */
 function syncsBetween(trace: string, from: string, to: string): number {
   const lines = trace.split('\n');
   const start = lines.findIndex((line) => line.includes(`/mark-${from}`));
@@ -54,14 +54,14 @@ function syncsBetween(trace: string, from: string, to: string): number {
   return lines.slice(start, end).filter((line) => /f(data)?sync\(\d+<[^>]*log\.db-wal>/.test(line)).length;
 }
 
-describe('a process that writes', () => {
+describe('writer process', () => {
   let folder: string;
   beforeEach(() => {
     folder = newFolder();
   });
   afterEach(() => removeFolder(folder));
 
-  it('loses nothing that it acknowledged, killed a dozen times anywhere', async () => {
+  it('loses no acknowledged write when killed at a dozen different times', async () => {
     const acks: Acks = new Map();
     let acknowledged = 0;
     for (const killAfterMs of [40, 5, 150, -120, 1, 300, -250, 20, 80, -400, 220, 60]) {
@@ -71,9 +71,9 @@ describe('a process that writes', () => {
     expect(acknowledged).toBeGreaterThan(50);
   }, 180_000);
 
-  it('ends when a file cannot be written, and finds all that it acknowledged afterwards', async () => {
+  it('exits on a write error, and recovers all acknowledged writes', async () => {
     await (await open(folder)).close();
-    // Writes beyond this many blocks of 512 bytes fail, as they would on a broken disk.
+    // Writes beyond 600 blocks of 512 bytes fail, which simulates a failing disk.
     const script = 'trap "" XFSZ; ulimit -f 600; exec "$0" "$@"';
     const command = ['-c', script, process.execPath, program, 'write', folder];
     const acks: Acks = new Map();
@@ -83,10 +83,10 @@ describe('a process that writes', () => {
   }, 60_000);
 
   itWith('strace')(
-    'ends when a sync fails, and acknowledged nothing that it was to make durable',
+    'exits on a sync error without acknowledging the affected writes',
     async () => {
       await (await open(folder)).close();
-      // The first syncs are those of the start.
+      // Skips the first syncs, which occur during startup.
       const fault = ['-f', '-q', '-o', '/dev/null', '-e', 'inject=fdatasync:error=EIO:when=60+'];
       const command = [...fault, process.execPath, program, 'write', folder];
       const acks: Acks = new Map();
@@ -98,7 +98,7 @@ describe('a process that writes', () => {
   );
 
   itWith('strace')(
-    'syncs once for each commit, and once for all that wait',
+    'syncs once per commit, and groups concurrent writes into one commit',
     () => {
       const trace = path.join(folder, 'trace');
       const data = path.join(folder, 'data');
@@ -117,7 +117,7 @@ describe('a process that writes', () => {
       expect(commitsBetween('single', 'shared')).toBe(50);
       expect(syncsBetween(calledAtAll, 'single', 'shared')).toBe(50);
       expect(syncsBetween(calledAtAll, 'shared', 'end')).toBe(commitsBetween('shared', 'end'));
-      // 640 writes of 64 clients.
+      // 640 writes from 64 clients.
       expect(commitsBetween('shared', 'end')).toBeLessThan(320);
     },
     120_000,

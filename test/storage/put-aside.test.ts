@@ -1,4 +1,4 @@
-/** Stores beside the one in use: found, deleted when nobody needs them, taken back by a person. */
+/** Tests quarantined local stores: listing them, deleting them, and unquarantining them. */
 import { existsSync, readdirSync, renameSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from '@jest/globals';
@@ -14,7 +14,7 @@ beforeEach(() => {
 });
 afterEach(() => removeFolder(folder));
 
-/** Stores of worker w, each put aside but the last. */
+/** Creates local stores for worker `w` and quarantines all but the last. */
 async function fill(...storeIds: string[]): Promise<void> {
   for (const [index, newStoreId] of storeIds.entries()) {
     if (index > 0) putStoreAside(folder, 'c', 'w');
@@ -28,8 +28,8 @@ async function present(): Promise<string> {
   return store.recovered.storeId;
 }
 
-describe('files that were put aside', () => {
-  it('are found with their size, the oldest first, and told from those that are kept for good', async () => {
+describe('quarantined local stores', () => {
+  it('are listed oldest first, with their size and whether they are retained', async () => {
     await fill('a1', 'b2');
     putStoreAside(folder, 'c', 'w', 'kept');
     const found = await findPutAside(folder);
@@ -40,7 +40,7 @@ describe('files that were put aside', () => {
     for (const { bytes } of found) expect(bytes).toBeGreaterThan(8_192);
   });
 
-  it('are deleted by their number, all of them or none', async () => {
+  it('are deleted by number, unless they are retained', async () => {
     await fill('a1', 'b2', 'c3');
     putStoreAside(folder, 'c', 'w', 'kept');
     await deletePutAside(folder, 1);
@@ -48,7 +48,7 @@ describe('files that were put aside', () => {
     expect((await findPutAside(folder)).map(({ number }) => number)).toEqual([2, 3]);
   });
 
-  it('get a number above all that are there, so that the newest has the highest', async () => {
+  it('are numbered above all existing ones, so that the latest has the highest number', async () => {
     await fill('a1', 'b2', 'c3');
     await deletePutAside(folder, 1);
     putStoreAside(folder, 'c', 'w');
@@ -56,14 +56,14 @@ describe('files that were put aside', () => {
   });
 });
 
-describe('an end between two renamings', () => {
-  /** As the disk has it when only the first file of a store has its new name. */
+describe('crash between the two file renames', () => {
+  /** Simulates a crash after only the first file of a local store was renamed. */
   function interrupt(from: string, to: string, note: string): void {
     renameSync(path.join(folder, from), path.join(folder, to));
     writeFileSync(path.join(folder, note), '');
   }
 
-  it('leaves no half of a store that is kept to be deleted', async () => {
+  it('completes the quarantine, so that no part of a retained store becomes deletable', async () => {
     await fill('a1', 'b2');
     interrupt('log.db', 'log.db.kept-2', 'put-aside-kept-2');
     expect(await present()).toBe('new');
@@ -75,7 +75,7 @@ describe('an end between two renamings', () => {
     expect(await present()).toBe('b2');
   });
 
-  it('says nothing of a store that is whole', async () => {
+  it('ignores the marker file if no file was renamed', async () => {
     await fill('a1');
     writeFileSync(path.join(folder, 'put-aside-kept-1'), '');
     expect(await present()).toBe('a1');
@@ -86,7 +86,7 @@ describe('an end between two renamings', () => {
     expect(readdirSync(folder).filter((name) => name.startsWith('put-aside'))).toEqual([]);
   });
 
-  it('is made up for where a store was being taken back', async () => {
+  it('completes an interrupted unquarantine', async () => {
     await fill('a1', 'b2');
     putStoreAside(folder, 'c', 'w');
     interrupt('table.db.disowned-1', 'table.db', 'take-back-1');
@@ -96,26 +96,26 @@ describe('an end between two renamings', () => {
   });
 });
 
-describe('taking a store back', () => {
-  it('exchanges the newest one, or the one that is named, with the one in use', async () => {
+describe('unquarantine', () => {
+  it('swaps the active local store with the latest or the specified quarantined one', async () => {
     await fill('a1', 'b2', 'c3');
     expect(takeBack(folder, null)).toMatchObject({ number: 2 });
     expect(await present()).toBe('b2');
     expect(takeBack(folder, 1)).toMatchObject({ number: 1 });
     expect(await present()).toBe('a1');
-    // Nothing is lost: the third was put aside first.
+    // No data is lost: the third local store was quarantined first.
     expect(takeBack(folder, 3)).toMatchObject({ number: 3 });
     expect(await present()).toBe('c3');
   });
 
-  it('works where there is no store in use', async () => {
+  it('works when there is no active local store', async () => {
     await fill('a1');
     putStoreAside(folder, 'c', 'w', 'kept');
     expect(takeBack(folder, null)).toEqual({ number: 1, putAside: [] });
     expect(await present()).toBe('a1');
   });
 
-  it('refuses while a process has the folder', async () => {
+  it('fails while a process holds the data directory', async () => {
     await fill('a1', 'b2');
     const running = await open(folder);
     expect(() => takeBack(folder, null)).toThrow('in use');
@@ -123,7 +123,7 @@ describe('taking a store back', () => {
     expect(await present()).toBe('b2');
   });
 
-  it('waits for the next start while the worker runs, and is tried once', async () => {
+  it('is deferred to the next start while the worker runs, and attempted once', async () => {
     await fill('a1', 'b2', 'c3');
     const running = await open(folder);
     expect(askToTakeBack(folder, 2)).toBe(2);
@@ -140,7 +140,7 @@ describe('taking a store back', () => {
     expect(await present()).toBe('a1');
   });
 
-  it('leaves a folder alone that is no worker’s', () => {
+  it('does not modify a directory that is not a worker’s data directory', () => {
     expect(() => takeBack(folder, null)).toThrow('the folder of one worker');
     expect(readdirSync(folder)).toEqual([]);
   });
@@ -148,7 +148,7 @@ describe('taking a store back', () => {
   it.each([
     ['worker', 'c', 'other'],
     ['cluster', 'other', 'w'],
-  ])('refuses the files of another %s, and changes nothing', async (_whose, clusterId, worker) => {
+  ])('rejects the files of another %s without changing anything', async (_whose, clusterId, worker) => {
     await (await open(folder, { clusterId, run: { worker, runId: 'r' } })).close();
     putStoreAside(folder, clusterId, worker);
     await (await open(folder, { newStoreId: 'b2', run: { worker: 'w', runId: 'r' } })).close();
@@ -158,7 +158,7 @@ describe('taking a store back', () => {
     expect(await present()).toBe('b2');
   });
 
-  it('refuses while somebody else is at what was put aside', async () => {
+  it('fails while another connection has locked the quarantined files', async () => {
     await fill('a1', 'b2');
     const aside = path.join(folder, 'log.db.disowned-1');
     const shell = new Database(aside);
@@ -169,7 +169,7 @@ describe('taking a store back', () => {
     expect(await present()).toBe('a1');
   });
 
-  it('refuses what is not there, is not whole or cannot be read', async () => {
+  it('rejects a missing, incomplete or unreadable local store', async () => {
     await fill('a1', 'b2', 'c3');
     expect(() => takeBack(path.join(folder, 'none'), null)).toThrow('no folder');
     expect(existsSync(path.join(folder, 'none'))).toBe(false);

@@ -1,4 +1,4 @@
-/** Backups in a real S3 server, which checks signatures and has pages of its own. */
+/** Tests backups against a real S3 server, which verifies signatures and paginates listings. */
 import { afterAll, afterEach, beforeAll, beforeEach, expect, it } from '@jest/globals';
 import { BackupReader, listBackups } from '../../node/backup/backup-reader.js';
 import { openTarget } from '../../node/backup/open-target.js';
@@ -38,7 +38,7 @@ describeWith('versitygw')('versitygw', () => {
   });
   afterEach(() => removeFolder(folder));
 
-  /** Each test has a prefix of its own. */
+  /** Opens a target with a separate prefix for each test. */
   const open = (): Promise<Target> =>
     openTarget({
       s3: { bucket: 'acme', prefix: `kvorum/${count}`, region: '', endpoint: gateway.endpoint },
@@ -46,7 +46,7 @@ describeWith('versitygw')('versitygw', () => {
 
   targetCases(open, () => folder);
 
-  it('holds a backup, of which every row comes back', async () => {
+  it('stores a backup and restores every row', async () => {
     const source = new ArchivedTable(20_000, [], await open());
     try {
       for (let key = 0; key < 300; key += 1) source.write(0, { key: `key-${key}`, value: 'x'.repeat(200) });
@@ -71,7 +71,7 @@ describeWith('versitygw')('versitygw', () => {
     }
   });
 
-  it('refuses another secret, and is not asked for long', async () => {
+  it('fails quickly with a wrong secret key', async () => {
     process.env.AWS_SECRET_ACCESS_KEY = 'another';
     const stranger = await open();
     await expect(putChecked(stranger, 'a', Buffer.from('x'))).rejects.toMatchObject({ kind: 'refused' });

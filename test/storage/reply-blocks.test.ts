@@ -43,8 +43,8 @@ function copy(source: TableFile, target: TableFile): void {
   expect(target.installCopy(1, 7)).toBe('installed');
 }
 
-describe('remembered replies in blocks', () => {
-  it('are one row for a batch, and found by their keys', () => {
+describe('idempotency records in blocks', () => {
+  it('are stored as one row per batch and found by key', () => {
     const table = open();
     write(table, [keyed(1, 'a'), entry(5, 2), keyed(3, 'b')]);
     write(table, [entry(5, 4)]);
@@ -79,7 +79,7 @@ describe('remembered replies in blocks', () => {
     expect(entries.map(({ seq }) => seqOf(table, `id-${seq}`))).toEqual(entries.map(({ seq }) => seq));
   });
 
-  it('return the latest reply to a key', () => {
+  it('return the latest record for a key', () => {
     const table = open();
     write(table, [keyed(1, 'a'), keyed(2, 'b')]);
     write(table, [keyed(3, 'b', 5_090)]);
@@ -89,7 +89,7 @@ describe('remembered replies in blocks', () => {
     expect(['a', 'b', 'c'].map((key) => seqOf(table, key))).toEqual([null, 3, 5]);
   });
 
-  it('are found by scope, whatever the fingerprint', () => {
+  it('are found by scope, regardless of the fingerprint', () => {
     const table = open();
     const idOf = (key: string, value: string) =>
       recordIdOf({ ...put(key), value: Buffer.from(value), idempotencyKey: 'i' });
@@ -99,7 +99,7 @@ describe('remembered replies in blocks', () => {
     expect(ids.map((id) => seqOf(table, id))).toEqual([1, 2, null, 3]);
   });
 
-  it('are forgotten by age and number, but no young one', () => {
+  it('are evicted by age and count, but never before the minimum TTL', () => {
     const table = open();
     for (let seq = 1; seq <= 50; seq += 1) write(table, [keyed(seq, `i${seq}`)]);
     write(table, [keyed(51, 'i51', 5_100)]);
@@ -111,7 +111,7 @@ describe('remembered replies in blocks', () => {
     expect([blocksIn(table), seqOf(table, 'i52')]).toEqual([0, null]);
   });
 
-  it('tells apart keys with the same hash', () => {
+  it('distinguish keys with the same hash', () => {
     const [one, other] = ['plumless', 'buckeroo'];
     expect(crc32(one)).toBe(crc32(other));
     const table = open();
@@ -123,7 +123,7 @@ describe('remembered replies in blocks', () => {
     expect([seqOf(table, one), seqOf(table, other)]).toEqual([null, 2]);
   });
 
-  it('keep a key whose hash stands more than once in a block that is forgotten', () => {
+  it('keep a key whose hash occurs more than once in an evicted block', () => {
     const [one, other] = ['plumless', 'buckeroo'];
     const table = open();
     write(table, [keyed(1, one), keyed(2, other)]);
@@ -133,7 +133,7 @@ describe('remembered replies in blocks', () => {
     expect([seqOf(table, one), seqOf(table, other)]).toEqual([3, null]);
   });
 
-  it('are included in a copy of the partition', () => {
+  it('are included in a snapshot of the partition', () => {
     const [source, target] = [open(), open()];
     write(source, [keyed(1, 'a'), keyed(2, 'b')]);
     write(source, [keyed(3, 'c')]);
@@ -146,7 +146,7 @@ describe('remembered replies in blocks', () => {
     expect(seqOf(target, 'd')).toBe(4);
   });
 
-  it('that are damaged are noticed when read and by the scrub, never taken for forgotten', () => {
+  it('are reported as corrupt by reads and by the scrub, and never treated as evicted', () => {
     const table = open();
     write(table, [keyed(1, 'a')]);
     table.database.exec("UPDATE reply_blocks SET replies = replace(replies, '5000', '6000')");
@@ -157,7 +157,7 @@ describe('remembered replies in blocks', () => {
     expect([...found]).toEqual([1]);
   });
 
-  it('are plain to read for people', () => {
+  it('are readable through a SQL view', () => {
     const table = open();
     write(table, [keyed(1, 'a')]);
     write(table, [keyed(2, 'b')]);
@@ -169,7 +169,7 @@ describe('remembered replies in blocks', () => {
     ]);
   });
 
-  it('stay out of a file that found no room for them', () => {
+  it('are rolled back when the disk is full', () => {
     const table = open();
     table.database.pragma('max_page_count = 1');
     const large = entry(5, 1, { idempotencyKey: 'b', value: 'x'.repeat(20_000) });

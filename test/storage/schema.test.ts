@@ -7,7 +7,7 @@ import { currentEntriesView, logMigrations } from '../../node/storage/log/log-sc
 import { applicationIds, migrate, prepareFor, refreshView } from '../../node/storage/schema-migration.js';
 import { tableMigrations } from '../../node/storage/table/table-schema.js';
 
-// KVORUM_REWRITE_GOLDEN=1 writes the files anew; the difference is for a person to review.
+// KVORUM_REWRITE_GOLDEN=1 regenerates the golden files. Review the diff afterwards.
 const rewrite = process.env.KVORUM_REWRITE_GOLDEN === '1';
 
 function schemaOf(database: Database.Database): string {
@@ -21,11 +21,11 @@ function schemaOf(database: Database.Database): string {
 describe.each([
   ['log', applicationIds.log, logMigrations, [currentEntriesView]],
   ['table', applicationIds.table, tableMigrations, []],
-] as const)('the schema of the %s', (name, applicationId, migrations, views) => {
+] as const)('%s schema', (name, applicationId, migrations, views) => {
   const first = migrations[0]?.number ?? 0;
   const last = first + migrations.length - 1;
 
-  it('is the one on record', () => {
+  it('matches the golden file', () => {
     const database = new Database(':memory:');
     migrate(database, applicationId, migrations);
     prepareFor(newestFormat(), database, migrations);
@@ -45,7 +45,7 @@ describe.each([
     expect(schemaOf(database)).toBe(before);
   });
 
-  it('goes on from the number that a file has', () => {
+  it('migrates from the schema version of the file, and rejects a newer one', () => {
     const database = new Database(':memory:');
     migrate(database, applicationId, migrations);
     const next = { number: last + 1, sql: 'CREATE TABLE added (id INTEGER PRIMARY KEY)' };
@@ -54,7 +54,7 @@ describe.each([
     expect(() => migrate(database, applicationId, migrations)).toThrow('knows up to');
   });
 
-  it('leaves a file of another kind alone', () => {
+  it('rejects a database of another application', () => {
     const database = new Database(':memory:');
     database.pragma('user_version = 1');
     expect(() => migrate(database, applicationId, migrations)).toThrow('not a file of this kind');
@@ -69,12 +69,12 @@ describe.each([
   });
 });
 
-describe('a view', () => {
+describe('refreshView', () => {
   const bring = (database: Database.Database, sql: string) =>
     refreshView(database, { name: 'shown', sql: `CREATE VIEW shown AS ${sql}` });
   const shown = (database: Database.Database) => database.prepare('SELECT * FROM shown').pluck().all();
 
-  it('is made anew where it differs', () => {
+  it('recreates a view whose definition differs', () => {
     const database = new Database(':memory:');
     for (const number of [1, 2, 1]) {
       bring(database, `SELECT ${number}`);
@@ -82,7 +82,7 @@ describe('a view', () => {
     }
   });
 
-  it('is left alone where nothing changed', () => {
+  it('leaves an unchanged view untouched', () => {
     const database = new Database(':memory:');
     bring(database, 'SELECT 1');
     const before = database.pragma('schema_version', { simple: true });
@@ -90,7 +90,7 @@ describe('a view', () => {
     expect(database.pragma('schema_version', { simple: true })).toBe(before);
   });
 
-  it('stays as it is where the disk is full', () => {
+  it('keeps the old view when the disk is full', () => {
     const database = new Database(':memory:');
     bring(database, 'SELECT 1');
     const pages = database.pragma('page_count', { simple: true }) as number;
@@ -101,7 +101,7 @@ describe('a view', () => {
     expect(shown(database)).toEqual([3]);
   });
 
-  it('of a log of another cluster is not touched', () => {
+  it('does not modify the log of another cluster', () => {
     const database = new Database(':memory:');
     const identity = { clusterId: 'c', newStoreId: 'a1' };
     new LogFile(database, identity);

@@ -1,8 +1,9 @@
 /**
- * Run by the tests as a process of its own: `storage-program <mode> <folder>`.
- *   write   writes until it is killed; a line `ack <partition> <seq>` follows what is durable, not before
- *   count   commits one by one, then many at once; marks each phase in the list of its system calls by
- *   opening a file
+ * Writer process that the storage tests spawn. Usage: `storage-program <mode> <folder>`
+ *
+ *   write   writes until killed, and prints `ack <partition> <seq>` after each write is durable
+ *   count   commits sequentially, then concurrently; marks each phase in an strace output by checking
+ *           whether a marker file exists
  */
 import { existsSync, writeSync } from 'node:fs';
 import type { RecoveredReplica } from '../../core/protocol/log-command.js';
@@ -17,7 +18,8 @@ function say(line: string): void {
 }
 
 /**
- * Leads a new epoch on top of whatever is there, then writes, commits, applies and trims as a worker would.
+ * Starts a new epoch on top of the recovered log, then appends, commits, applies and compacts as a worker
+ * would.
  */
 async function writePartition(
   store: Store,

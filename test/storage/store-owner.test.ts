@@ -1,4 +1,7 @@
-/** A folder under another worker's name is left as it is. */
+/**
+ * Tests the identity that a local store records: its owning worker, and the boot history that reveals a stale
+ * disk.
+ */
 import path from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from '@jest/globals';
 import { breakRule, mendRules } from '../../core/rules.js';
@@ -10,7 +13,7 @@ import type { Store } from '../../node/storage/open-store.js';
 
 const runOf = (worker: string) => ({ run: { worker, runId: `run of ${worker}` } });
 
-describe("a folder that is another worker's", () => {
+describe('data directory of another worker', () => {
   let folder: string;
 
   beforeEach(async () => {
@@ -25,7 +28,7 @@ describe("a folder that is another worker's", () => {
     removeFolder(folder);
   });
 
-  it('is refused with its name, and is as it was for its own worker', async () => {
+  it("is rejected with the owner's name, and left unchanged", async () => {
     await expect(open(folder, runOf('worker-1'))).rejects.toThrow('belongs to worker-2, not to worker-1');
     const store = await open(folder, runOf('worker-2'));
     expect(store.recovered.runs.map(({ bootCount }) => bootCount)).toEqual([1, 2]);
@@ -33,7 +36,7 @@ describe("a folder that is another worker's", () => {
     await store.close();
   });
 
-  it('would be taken over without the rule', async () => {
+  it('is taken over when `store-names-worker` is disabled', async () => {
     breakRule('store-names-worker');
     const store = await open(folder, runOf('worker-1'));
     expect(store.recovered.bootCount).toBe(2);
@@ -41,7 +44,7 @@ describe("a folder that is another worker's", () => {
   });
 });
 
-describe('what a store keeps of itself, to be told from an older image', () => {
+describe('metadata for stale disk detection', () => {
   let folder: string;
 
   beforeEach(() => {
@@ -50,7 +53,7 @@ describe('what a store keeps of itself, to be told from an older image', () => {
 
   afterEach(() => removeFolder(folder));
 
-  /** Its position after each of these transactions. */
+  /** Returns the log position before the transactions and after each of them. */
   async function positions(store: Store, ...transactions: LogCommand[][]): Promise<number[]> {
     const found = [store.log.position];
     for (const commands of transactions) {
@@ -60,7 +63,7 @@ describe('what a store keeps of itself, to be told from an older image', () => {
     return found;
   }
 
-  it('grows with every promise, synced epoch and entry, and is there after the next start', async () => {
+  it('advances the position with every promise, synced epoch and entry, and persists it', async () => {
     const first = await open(folder, { run: { worker: 'w', runId: 'run-1' } });
     const found = await positions(
       first,
@@ -82,7 +85,7 @@ describe('what a store keeps of itself, to be told from an older image', () => {
     await second.close();
   });
 
-  it('has its newest 64 runs, and where it was confirmed last', () => {
+  it('keeps the latest 64 boots and the last confirmed deployment ID', () => {
     const options = { clusterId: 'c', newStoreId: 'a1' };
     const file = path.join(folder, 'log.db');
     const log = new LogFile(file, options);

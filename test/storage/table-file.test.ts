@@ -21,7 +21,7 @@ function valueOf(table: TableFile, partition: number, key: string): string | nul
   return row === null ? null : textOf(row.value);
 }
 
-/** Everything that a partition holds, as one text. */
+/** Returns the whole contents of a partition as a hex string. */
 function contents(table: TableFile, partition: number): string {
   const one = table.openCopy(partition);
   const chunk = one.read(1e9);
@@ -48,7 +48,7 @@ function copyTo(
 }
 
 describe('TableFile', () => {
-  it('holds the newest value of each key', () => {
+  it('stores the latest value of each key', () => {
     const table = open();
     table.apply([
       { partition: 1, entries: [entry(5, 1, { key: 'b' }), entry(5, 2, { key: 'a' })] },
@@ -71,7 +71,7 @@ describe('TableFile', () => {
     ]);
   });
 
-  it('passes over what was applied before, and asserts that nothing is left out', () => {
+  it('skips entries that were already applied, and throws on a gap', () => {
     const table = open();
     table.apply([{ partition: 1, entries: entries(5, 1, 3) }]);
     table.apply([{ partition: 1, entries: entries(5, 2, 5) }]);
@@ -79,7 +79,7 @@ describe('TableFile', () => {
     expect(() => table.apply([{ partition: 1, entries: entries(5, 7, 7) }])).toThrow('without gaps');
   });
 
-  it('retains replies by log time and count, however the entries were batched', () => {
+  it('retains idempotency records by log time and count, regardless of batching', () => {
     const write = fc.record({
       wait: fc.integer({ min: 0, max: 700 }),
       key: fc.constantFrom('', 'i1', 'i2', 'i3', 'i4', 'i5', 'i6'),
@@ -114,7 +114,7 @@ describe('TableFile', () => {
     );
   });
 
-  it('knows from the index alone whether a key has a row', () => {
+  it('checks whether a key exists using only the index', () => {
     const table = open();
     const first = entry(5, 1);
     const { key } = entryContent(first);
@@ -128,7 +128,7 @@ describe('TableFile', () => {
     expect(JSON.stringify(plan)).toContain('COVERING INDEX');
   });
 
-  it('answers a remembered reply until it is too old', () => {
+  it('returns an idempotency record until it expires', () => {
     const table = open();
     const first = entry(5, 1, { idempotencyKey: 'i', created: false, digest: 9, logTime: 5_000 });
     table.apply([{ partition: 1, entries: [first] }]);
@@ -146,7 +146,7 @@ describe('TableFile', () => {
     expect(table.getReply(1, 'i')).toBeNull();
   });
 
-  it('lets no number of replies push out a young one', () => {
+  it('never evicts an idempotency record before its minimum TTL, regardless of the count', () => {
     const table = open();
     const write = (seq: number, logTime: number) =>
       table.apply([{ partition: 1, entries: [entry(5, seq, { idempotencyKey: `i${seq}`, logTime })] }]);
@@ -161,7 +161,7 @@ describe('TableFile', () => {
   });
 
   it.each([1, 500, 1e9])(
-    'a copy of chunks of %d bytes tells the log time, with or without replies',
+    'preserves the log time in a snapshot with chunks of %d bytes, with or without idempotency records',
     (bytesMax) => {
       const [source, target] = [open(), open()];
       const keyed = entry(5, 1, { idempotencyKey: 'i', logTime: 5_000 });
@@ -177,7 +177,7 @@ describe('TableFile', () => {
     },
   );
 
-  it.each([1, 500, 1e9])('copies a partition in chunks of %d bytes', (bytesMax) => {
+  it.each([1, 500, 1e9])('transfers a partition snapshot in chunks of %d bytes', (bytesMax) => {
     const [source, target] = [open(), open()];
     const log = entries(5, 1, 40);
     log.push(entry(5, 41, { idempotencyKey: 'i1' }), entry(5, 42, { idempotencyKey: 'i2' }));
@@ -200,7 +200,7 @@ describe('TableFile', () => {
     expect([target.getReply(1, 'i1'), target.getReply(1, 'i4')?.version.seq]).toEqual([null, 44]);
   });
 
-  it('copies what was there when the copy was opened, and an empty partition too', () => {
+  it('snapshots the state at the time of opening, including an empty partition', () => {
     const [source, target] = [open(), open()];
     source.apply([{ partition: 1, entries: entries(5, 1, 3) }]);
     const copy = source.openCopy(1);
@@ -216,7 +216,7 @@ describe('TableFile', () => {
     expect(target.installCopy(9, 2)).toBe('installed');
   });
 
-  it('refuses chunks that are out of order, of another copy, damaged, or of another partition', () => {
+  it('rejects chunks that are out of order, corrupt, or from another snapshot or partition', () => {
     const [source, target] = [open(), open()];
     source.apply([{ partition: 1, entries: entries(5, 1, 3) }]);
     const { rows } = source.openCopy(1).read(1e9);
@@ -237,7 +237,7 @@ describe('TableFile', () => {
     expect(target.stage(1, { ...part, chunk: 2 })).toBe('malformed');
   });
 
-  it('drops a partition with its stage, and gives the room back', () => {
+  it('drops a partition with its staged snapshot and reclaims the space', () => {
     const table = open();
     table.apply([{ partition: 1, entries: entries(5, 1, 10) }]);
     copyTo(table, table, 1, 4);
@@ -250,7 +250,7 @@ describe('TableFile', () => {
     expect(valueOf(table, 1, 'key-1')).toBe('value-1');
   });
 
-  it('tells a damaged row from a missing one', () => {
+  it('distinguishes a corrupt row from a missing one', () => {
     const table = open();
     table.apply([{ partition: 1, entries: [entry(5, 1, { idempotencyKey: 'i' }), entry(5, 2)] }]);
     const changes = ["value = x'00'", 'seq = 9', "content_type = 'x'", 'checksum = 1'];
@@ -264,7 +264,7 @@ describe('TableFile', () => {
     expect(() => table.getReply(1, 'i')).toThrow('damaged');
   });
 
-  it('undoes what there is no room for, and goes on when there is', () => {
+  it('rolls back when the disk is full, and continues when space is available', () => {
     const database = new Database(':memory:');
     const table = new TableFile(database, { ...options, pagesMax: 40 });
     table.apply([{ partition: 1, entries: entries(5, 1, 2) }]);
@@ -277,7 +277,7 @@ describe('TableFile', () => {
     expect(table.positions()).toEqual([{ partition: 1, seq: 3 }]);
   });
 
-  it('goes on where it was when it is opened again', () => {
+  it('keeps its position and staged snapshot when reopened', () => {
     const database = new Database(':memory:');
     const table = open(database);
     table.apply([{ partition: 1, entries: entries(5, 1, 3) }]);
@@ -290,7 +290,7 @@ describe('TableFile', () => {
     expect(valueOf(again, 1, 'key-3')).toBe('value-3');
   });
 
-  it('shows keys, values and replies in plain SQL', () => {
+  it('exposes keys, values and idempotency records through SQL views', () => {
     const table = open();
     table.apply([{ partition: 1, entries: [entry(5, 1, { key: 'grüße', idempotencyKey: 'i' })] }]);
     expect(table.database.prepare('SELECT * FROM entries').all()).toEqual([

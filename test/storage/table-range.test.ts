@@ -1,4 +1,4 @@
-/** Ranges of the table: what is read of many partitions at once is what each has by itself. */
+/** Tests range reads of the table across several partitions. */
 import { expect, it } from '@jest/globals';
 import Database from 'better-sqlite3';
 import fc from 'fast-check';
@@ -20,7 +20,7 @@ function tableOf(writes: readonly [partition: number, key: string][]): TableFile
   return table;
 }
 
-it('partitions that are read together have what each has alone', () => {
+it('returns the same rows for partitions read together as for partitions read separately', () => {
   const write = fc.tuple(fc.constantFrom(...partitions.slice(1)), fc.constantFrom(...keys));
   const range = fc.record({
     start: fc.constantFrom(...keys, ''),
@@ -38,7 +38,7 @@ it('partitions that are read together have what each has alone', () => {
       const alone = partitions.map((partition) => table.readRange(partition, read));
       const together = { ...read, together: partitions };
       expect(partitions.map((partition) => table.readRange(partition, together))).toEqual(alone);
-      // Asked once more it is read anew.
+      // A repeated request reads the partition again.
       expect(table.readRange(2, together)).toEqual(alone[1]);
     }),
   );

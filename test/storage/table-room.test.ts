@@ -25,7 +25,7 @@ const openTable = () => new TableFile(file, { newStoreId: 'a1', limits: defaultL
 const fileMebibytes = () => statSync(file).size / mebibyte;
 const emptyMebibytes = (table: TableFile) => table.emptyBytes / mebibyte;
 
-/** So many values of a mebibyte, of which the first are deleted again. */
+/** Writes `values` values of 1 MiB, then deletes the first `deleted` of them. */
 function fill(table: TableFile, values: number, deleted: number): void {
   for (let seq = 1; seq <= values + deleted; seq += 1) {
     const isPut = seq <= values;
@@ -45,13 +45,13 @@ function keysOf(table: TableFile, values: number): string[] {
   });
 }
 
-/** A look each second, from one time to another. */
+/** Calls `giveBack` once per simulated second from `fromMs` to `toMs`. */
 function keepHouse(room: TableRoom, fromMs: number, toMs: number, disk = plenty): void {
   for (let now = fromMs; now <= toMs; now += 1_000) room.giveBack(now, disk);
 }
 
-describe('room in the table that deletions have emptied', () => {
-  it('goes back to the disk when it has been empty for a while, and every row stays', () => {
+describe('reclaiming free space in the table file', () => {
+  it('shrinks the file after a delay and keeps every row', () => {
     const table = openTable();
     fill(table, 100, 90);
     const room = new TableRoom(table.database, restMs);
@@ -64,7 +64,7 @@ describe('room in the table that deletions have emptied', () => {
     table.close();
   });
 
-  it('stays in the file where it is little, or a small part', () => {
+  it('does not reclaim a small amount or a small fraction of the file', () => {
     const isMuch = (empty: number, whole: number, isGivingBack = false) =>
       isMuchEmpty(empty * mebibyte, whole * mebibyte, isGivingBack);
     expect([isMuch(60, 61), isMuch(70, 71), isMuch(70, 300), isMuch(80, 300)]).toEqual([
@@ -76,7 +76,7 @@ describe('room in the table that deletions have emptied', () => {
     expect([isMuch(38, 300, true), isMuch(37, 300, true)]).toEqual([true, false]);
   });
 
-  it('adds up to what there was, with what the disk has free', () => {
+  it('keeps the sum of free space in the file and on the disk constant', () => {
     const table = openTable();
     fill(table, 100, 80);
     const room = new TableRoom(table.database, restMs);
@@ -86,14 +86,14 @@ describe('room in the table that deletions have emptied', () => {
     const before = all();
     for (let now = restMs; now < 2 * restMs; now += 1_000) {
       room.giveBack(now, plenty);
-      // The write-ahead log, for one step.
+      // Allows for the WAL of one step.
       expect(all()).toBeGreaterThan(before - 5);
     }
     expect(fileMebibytes()).toBeLessThan(30);
     table.close();
   });
 
-  it('waits where the disk has none to write ahead, or the table needs what it has', () => {
+  it('waits while the disk has no space for the WAL or is below its reserve', () => {
     const table = openTable();
     fill(table, 100, 80);
     const room = new TableRoom(table.database, restMs);
@@ -111,7 +111,7 @@ describe('room in the table that deletions have emptied', () => {
     table.close();
   });
 
-  it('waits while somebody reads the file: its write-ahead log would only grow', () => {
+  it('waits while a reader is active, because the WAL would only grow', () => {
     const table = openTable();
     fill(table, 100, 80);
     const room = new TableRoom(table.database, restMs);
@@ -128,7 +128,7 @@ describe('room in the table that deletions have emptied', () => {
     table.close();
   });
 
-  it('is given back by the thread of a store that is open', async () => {
+  it('runs on the table thread of an open local store', async () => {
     const store = await open(folder, { emptyForMs: 1 });
     await submitDone(store, [promise(1, 1), sync(1, 1)]);
     for (let seq = 1; seq <= 160; seq += 1) {
@@ -143,7 +143,7 @@ describe('room in the table that deletions have emptied', () => {
   });
 });
 
-describe('a table whose file cannot shrink', () => {
+describe('table file without incremental vacuum', () => {
   const canShrink = () => {
     const database = new Database(file, { readonly: true });
     const mode = database.pragma('auto_vacuum', { simple: true });
@@ -168,7 +168,7 @@ describe('a table whose file cannot shrink', () => {
     table.close();
   });
 
-  it('is made anew, so that it can shrink, with all that it held', () => {
+  it('is rebuilt with incremental vacuum and the same contents', () => {
     const before = contentsOf();
     expect(canShrink()).toBe(false);
     makeAnew(file);
@@ -179,7 +179,7 @@ describe('a table whose file cannot shrink', () => {
     expect(existsSync(`${file}.new`)).toBe(false);
   });
 
-  it('is made anew where it could shrink, but is much too large', () => {
+  it('is rebuilt when it consists mostly of free space', () => {
     const table = openTable();
     table.drop(1);
     while (table.reclaim(1_000));
@@ -197,7 +197,7 @@ describe('a table whose file cannot shrink', () => {
     expect(contentsOf()).toEqual(before);
   });
 
-  it('stays as it is while another process has it open', () => {
+  it('is not rebuilt while another connection has it open', () => {
     const other = new Database(file, { readonly: true });
     other.prepare('SELECT count(*) FROM rows').get();
     makeAnew(file);

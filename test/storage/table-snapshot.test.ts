@@ -1,4 +1,7 @@
-/** Reads of one turn see one view of the table, and none that is older than what memory has let go of. */
+/**
+ * Tests that reads in one event loop iteration share a read transaction, which is never older than the data
+ * evicted from memory.
+ */
 import path from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from '@jest/globals';
 import Database from 'better-sqlite3';
@@ -13,7 +16,7 @@ describe('TableSnapshot', () => {
   });
   afterEach(() => removeFolder(folder));
 
-  it('shows one view until it ends, and then what was written meanwhile', () => {
+  it('hides concurrent writes until the read transaction ends', () => {
     const file = path.join(folder, 'any.db');
     const writer = new Database(file);
     writer.pragma('journal_mode = WAL');
@@ -32,7 +35,7 @@ describe('TableSnapshot', () => {
     snapshot.end();
     expect(sum()).toBe(3);
     writer.exec('INSERT INTO numbers VALUES (3)');
-    // Both ends of turns that were asked for; the first finds the view that began after it.
+    // Runs both scheduled callbacks. The first ends the read transaction that started after it was scheduled.
     for (const end of ends) end();
     expect(reader.inTransaction).toBe(false);
     expect(sum()).toBe(6);
@@ -40,7 +43,7 @@ describe('TableSnapshot', () => {
     writer.close();
   });
 
-  it('ends before memory hears that something is applied, though the turn goes on', async () => {
+  it('ends the read transaction before reporting an apply, even within one event loop iteration', async () => {
     const turn: (() => void)[] = [];
     const store = await open(folder, { endOfTurn: (run) => turn.push(run) });
     const submitted = submitDone(store, [sync(1, 5), append(1, 5, entries(5, 1, 2))]);
@@ -52,7 +55,7 @@ describe('TableSnapshot', () => {
     };
     expect(found()).toBeNull();
     expect(turn).toHaveLength(1);
-    // The turn never ends here: without an end of the view this read would miss the row.
+    // The iteration never ends here, so the read would miss the row if the apply did not end the transaction.
     expect(await apply(store, 1, entries(5, 1, 2))).toBe('applied');
     expect(found()).toBe('value-1');
     for (const end of turn) end();

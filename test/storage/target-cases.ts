@@ -1,4 +1,4 @@
-/** What every target does alike. */
+/** Test cases that every kind of backup target must pass. */
 import { expect, it } from '@jest/globals';
 import { filesStayMs, keepNothingMore } from '../../core/backup/retention.js';
 import { BackupReader, findBackups, listBackups } from '../../node/backup/backup-reader.js';
@@ -6,9 +6,9 @@ import { survey } from '../../node/backup/survey.js';
 import { readWhole } from '../../node/backup/target.js';
 import type { Target } from '../../node/backup/target.js';
 
-/** `open`: one with nothing in it. */
+/** Defines the shared test cases. `open` must return an empty target. */
 export function targetCases(open: () => Promise<Target>, workFolder: () => string): void {
-  it('gives back what it was given, and lists it', async () => {
+  it('stores, reads, lists and deletes files', async () => {
     const target = await open();
     const names = ['a/1', 'a/2', 'a/3', 'a/b/4', 'a/b/5', 'ab/6', 'c/7'];
     for (const name of names) await target.put(name, Buffer.from(`content of ${name}`));
@@ -23,7 +23,7 @@ export function targetCases(open: () => Promise<Target>, workFolder: () => strin
     await expect(readWhole(target, 'a/2')).rejects.toMatchObject({ kind: 'missing' });
   });
 
-  it('tells of backups whose manifest cannot be read', async () => {
+  it('reports backups whose manifest is unreadable', async () => {
     const target = await open();
     await target.put('c/life/backups/1/manifest.json', Buffer.from(manifestOf('1', 1)));
     const damaged = 'c/life/backups/2026-01-02T00-00-00Z';
@@ -34,7 +34,7 @@ export function targetCases(open: () => Promise<Target>, workFolder: () => strin
     });
   });
 
-  it('lets go of a backup in two steps: its manifest, and two days later its files', async () => {
+  it('deletes a backup in two steps: first its manifest, and two days later its files', async () => {
     const target = await open();
     const at = (id: string) => `c/life/backups/${id}`;
     const ids = ['2026-01-01T00-00-00Z', '2026-01-02T00-00-00Z', '2026-01-03T00-00-00Z'];
@@ -48,12 +48,12 @@ export function targetCases(open: () => Promise<Target>, workFolder: () => strin
     const first = await look(now);
     expect(first).toMatchObject({ reason: '', expired: [ids[0]], backups: [{ id: ids[1] }] });
     expect(await namesIn(target, `${at(ids[0] ?? '')}/`)).toHaveLength(2);
-    // Who restores it was killed, and begins with it once more.
+    // A restore that was killed must still be able to restart from the expired backup.
     const reader = await BackupReader.open(target, at(ids[0] ?? ''), workFolder());
     expect(reader.manifest.id).toBe(ids[0]);
     expect(await listBackups(target)).toMatchObject([{ manifest: { id: ids[1] } }]);
     expect(await look(now)).toMatchObject({ expired: [], backups: [{ id: ids[1] }] });
-    // The third never got a manifest: somebody may be writing it still.
+    // The third backup has no manifest, and may still be in progress.
     await look(now + filesStayMs + 60_000, ids[2]);
     expect(await namesIn(target, 'c/')).toEqual([
       `${at(ids[1] ?? '')}/manifest.json`,

@@ -1,6 +1,6 @@
 /**
- * A backup in a volume of Kubernetes, as a test restore fetches it: the programs of both pods, and nothing
- * between them but the cluster's key.
+ * Tests how a test restore fetches a backup from a PVC. Runs the processes of both pods, which share only the
+ * cluster key.
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -16,7 +16,7 @@ import { LoggedTable } from './logged-table.js';
 
 const programs = path.resolve(import.meta.dirname, '../../node/backup');
 
-it('a backup in a volume is copied into a folder, file by file', async () => {
+it('copies a backup from a PVC to a directory', async () => {
   const logged = new LoggedTable(1e6);
   const { source } = logged;
   const keyFile = path.join(source.folder, 'cluster.key');

@@ -98,7 +98,7 @@ export interface ExampleValues {
   /** An ISO 8601 time. */
   time?: string;
   backupName?: string;
-  /** A public key of age. */
+  /** An age public key. */
   recipient?: string;
 }
 

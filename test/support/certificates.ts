@@ -1,4 +1,4 @@
-/** Certificates for a test, from an authority that nobody else knows. */
+/** Creates TLS certificates in a temporary directory, issued by a throwaway CA. */
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
@@ -18,7 +18,7 @@ export class CertificateFolder {
     this.renew();
   }
 
-  /** Puts another one in its place. */
+  /** Replaces the certificate and its private key with newly issued ones. */
   renew(names = localNames): void {
     const { cert, key } = issue(this.authority, names, Date.now());
     this.write('tls.key', key);

@@ -1,4 +1,4 @@
-/** A KvorumCluster for tests, as the API server would show it. */
+/** Builds a KvorumCluster for tests, as the API server would return it. */
 import { parseKvorumCluster } from '../../operator/kubernetes/objects/cluster-spec.js';
 import type { KvorumCluster } from '../../operator/kubernetes/objects/cluster-spec.js';
 

@@ -1,5 +1,6 @@
-// Clients that all come at once: `node crowd.mjs HOST PORT COUNT CA`. Ends once each of them has its
-// connection; one that is cut off comes again. Run apart from the test, which goes on meanwhile.
+// Opens many TLS connections at the same time: `node crowd.mjs HOST PORT COUNT CA`. Retries failed
+// connections and exits once all are established. It runs as a separate process, so that it does not block
+// the test.
 import { readFileSync } from 'node:fs';
 import { connect, createSecureContext } from 'node:tls';
 

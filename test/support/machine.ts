@@ -1,6 +1,6 @@
 /**
- * What some tests need beyond Node.js, whether this machine has it, and where it comes from. `npm test` names
- * at its start what is missing; the tests that need it are skipped, and counted as such.
+ * Optional test dependencies beyond Node.js: how to detect and install each. `npm test` lists the missing
+ * ones at startup, and the tests that require them are reported as skipped.
  */
 import { spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
@@ -18,7 +18,7 @@ export const chromiumProgram = chromiumPlaces.find((place) => place !== '' && ex
 const givenHelm = process.env.KVORUM_HELM ?? '';
 export const helmProgram = givenHelm === '' ? 'helm' : givenHelm;
 
-/** The options by which `unshare` gives a program mounts of its own; null where it may not have any. */
+/** Returns the `unshare` options that create a private mount namespace, or null if that is not permitted. */
 export function unshareOptions(): string[] | null {
   const ways = [
     ['--mount', '--propagation', 'private'],
@@ -72,11 +72,12 @@ const needs = {
 
 export type Need = keyof typeof needs;
 
+/** Returns whether the dependency is available on this host. */
 export function isHere(need: Need): boolean {
   return needs[need].isHere();
 }
 
-/** A line for each that this machine lacks. */
+/** Returns the name and an installation hint for each missing dependency. */
 export function whatIsMissing(): string[] {
   return Object.entries(needs)
     .filter(([, { isHere }]) => !isHere())

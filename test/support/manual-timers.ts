@@ -1,4 +1,4 @@
-/** Timers whose time moves only when a test says so. */
+/** Fake timers whose time advances only when a test calls `advance`. */
 import type { Timers } from '../../operator/ports.js';
 
 interface Timer {
@@ -26,12 +26,12 @@ export class ManualTimers implements Timers {
     return () => void this.timers.delete(timer);
   }
 
-  /** Timers that have not run yet. */
+  /** Number of pending timers. */
   get count(): number {
     return this.timers.size;
   }
 
-  /** Runs what becomes due, in its order. */
+  /** Advances the time and runs the timers that become due, in order. */
   advance(byMs: number): void {
     const end = this.time + byMs;
     for (;;) {

@@ -1,4 +1,4 @@
-/** Tests that need more than Node.js: skipped, and counted as such, on a machine that lacks it. */
+/** Variants of `it` and `describe` that skip tests when a required dependency is not installed. */
 import { describe, it } from '@jest/globals';
 import { isHere } from './machine.js';
 import type { Need } from './machine.js';

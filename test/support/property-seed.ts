@@ -1,6 +1,6 @@
 /**
- * Property tests draw the same inputs in every run, so that a failure is a change's and not a day's. Another
- * seed explores further: KVORUM_TEST_SEED=7 npm test -- ring
+ * Fixes the seed of the property tests, so that a failure is caused by a code change and not by chance. Set
+ * another seed to explore more inputs: KVORUM_TEST_SEED=7 npm test -- ring
  */
 import fc from 'fast-check';
 

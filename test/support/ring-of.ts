@@ -1,7 +1,7 @@
-/** A small ring for tests that need one, but not where keys fall in it. */
+/** Builds a minimal ring for tests that do not depend on key placement. */
 import type { RingRecord, WorkerId } from '../../core/ring/ring-record.js';
 
-/** A ring of one partition, with voters a, b and c. */
+/** Returns a ring with one partition and the voters a, b and c. */
 export function ringOf(version: number, epoch: number, primary: WorkerId): RingRecord {
   const voters = ['a', 'b', 'c'].map((id) => ({ id, storeId: `store-${id}` }));
   return {

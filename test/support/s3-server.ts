@@ -1,18 +1,18 @@
 /**
- * A small server that speaks as much S3 as backups need, with what goes wrong with real ones: it is busy,
- * cuts answers off, or says that it holds what it does not.
+ * Minimal in-memory S3 server with the operations that backups use. It can inject throttling, truncated
+ * responses and silent data corruption.
  */
 import { createServer } from 'node:http';
 import type { IncomingMessage, Server, ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 
-/** Each is true of so many of the next requests. */
+/** Faults to inject. Each value is the number of upcoming requests to affect. */
 export interface S3Faults {
-  /** 503 SlowDown. */
+  /** Responds with 503 SlowDown. */
   busy: number;
-  /** An object that is asked for ends half-way. */
+  /** Closes the connection halfway through a download. */
   cut: number;
-  /** An object is taken, answered with 200, and kept without its last byte. */
+  /** Acknowledges an upload with 200 but stores it without its last byte. */
   lying: number;
 }
 
@@ -21,13 +21,13 @@ interface StoredObject {
   changedAt: Date;
 }
 
-/** So few that lists have several pages. */
+/** Deliberately small, so that listings have several pages. */
 const keysPerPage = 3;
 
 export class S3Server {
   readonly faults: S3Faults = { busy: 0, cut: 0, lying: 0 };
   readonly objects = new Map<string, StoredObject>();
-  /** Wrong for all keys but this. */
+  /** The only access key that the server accepts. */
   accessKey = 'test-key';
   requests = 0;
 
@@ -45,7 +45,7 @@ export class S3Server {
     return `http://127.0.0.1:${(this.server.address() as AddressInfo).port}`;
   }
 
-  /** That are open. */
+  /** Returns the number of open connections. */
   connections(): Promise<number> {
     return new Promise((resolve) => this.server.getConnections((_error, count) => resolve(count)));
   }

@@ -1,10 +1,11 @@
-// A stranger who reaches the peer ports and knows all but the key: the cluster's id, its ring, its stores.
+// Simulates an attacker who can reach the peer ports and knows the cluster ID, the ring and the store IDs,
+// but not the cluster key.
 //
-//   node stranger.mjs CLUSTER_ID CLIENT_URL HOST:PORT…     the peer ports in the order of the workers' names
+//   node stranger.mjs CLUSTER_ID CLIENT_URL HOST:PORT…     (peer ports in the order of the workers' names)
 //
-// Run it in a folder with dist/. Each attack once erased the store, disowned its disks, or ended all writes.
-// With KVORUM_CLUSTER_KEY_FILE in its environment it has the key, and no other.
-// The last line is what came of it, as JSON: how often it spoke, and the bytes that it was answered.
+// Run it in a directory that contains dist/. Without peer authentication, the attacks would erase the data,
+// quarantine local stores or block all writes. If KVORUM_CLUSTER_KEY_FILE is set, it uses only that key. The
+// last line of output is JSON with the number of attacks and the number of bytes received in response.
 import { connect } from 'node:net';
 import { pathToFileURL } from 'node:url';
 
@@ -68,7 +69,7 @@ function storeOf(worker) {
   return ring.partitions.flatMap(({ voters }) => voters).find(({ id }) => id === worker).storeId;
 }
 
-/** All partitions on workers that do not exist, in an epoch above all others. */
+/** Returns a forged ring that assigns all partitions to nonexistent workers in a higher epoch. */
 function forged() {
   const epoch = ring.epochCounter + 1_000;
   const voters = ['x', 'y', 'z'].map((id) => ({ id, storeId: 's' }));
@@ -77,7 +78,7 @@ function forged() {
   return encodeRing({ ...ring, version: ring.version + 1_000, epochCounter: epoch, partitions: each });
 }
 
-/** Says all of it at once and waits for an answer. */
+/** Sends the handshake and the payload in one write, then waits briefly for a response. */
 async function visit(socket, hello, payload) {
   socket.on('error', () => undefined).on('data', (chunk) => (answered += chunk.length));
   const frames = [encode(helloCodec, hello), ...(payload === undefined ? [] : [payload])].map(framed);

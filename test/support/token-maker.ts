@@ -1,4 +1,4 @@
-/** An API server's part in letting pods in: signs tokens of ServiceAccounts, and names its public keys. */
+/** Fake Kubernetes token issuer: signs ServiceAccount tokens and provides its public key. */
 import { exportJWK, generateKeyPair, SignJWT } from 'jose';
 import type { CryptoKey, JWTPayload } from 'jose';
 import type { PublicKey, TokenIssuer } from '../../platform/access/signed-tokens.js';
@@ -23,7 +23,9 @@ export class TokenMaker {
     return { issuer: this.issuer, audiences: ['kvorum'], isKubernetes: true, keys: [this.publicKey] };
   }
 
-  /** For ten minutes from now; `changed` replaces or, with undefined, leaves out. */
+  /**
+   * Returns a token that is valid for ten minutes. `changed` overrides claims; an undefined value omits one.
+   */
   token(account: string, changed: JWTPayload = {}, header: object = {}): Promise<string> {
     const now = Math.floor(Date.now() / 1_000);
     const [namespace, name] = account.split('/');

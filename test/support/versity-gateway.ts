@@ -1,4 +1,6 @@
-/** A real S3 server that checks signatures, with its objects in a folder: github.com/versity/versitygw. */
+/**
+ * Runs github.com/versity/versitygw, a real S3 server that verifies signatures and stores objects on disk.
+ */
 import { spawn } from 'node:child_process';
 import { mkdirSync } from 'node:fs';
 import path from 'node:path';
@@ -12,7 +14,7 @@ export interface VersityGateway {
 
 const withinMs = 30_000;
 
-/** `folder`: gets a bucket of that name. */
+/** Starts the server with its data in `folder`, and creates the bucket. */
 export async function startVersityGateway(
   folder: string,
   bucket: string,
@@ -22,7 +24,7 @@ export async function startVersityGateway(
   mkdirSync(path.join(objects, bucket), { recursive: true });
   mkdirSync(notes);
   const port = await freePorts(1);
-  // Not every file system keeps what it notes of an object beside that.
+  // Uses sidecar files for object metadata, because not every file system supports extended attributes.
   const words = ['--port', `127.0.0.1:${port}`, 'posix', '--sidecar', notes, objects];
   const child = spawn('versitygw', words, {
     env: { ...process.env, ROOT_ACCESS_KEY: accessKey, ROOT_SECRET_KEY: secretKey },
@@ -49,7 +51,7 @@ export async function startVersityGateway(
   };
 }
 
-/** Whatever it answers to somebody without credentials. */
+/** Returns whether the server responds to an unauthenticated request, with any status. */
 function answers(endpoint: string): Promise<boolean> {
   return fetch(endpoint).then(
     () => true,

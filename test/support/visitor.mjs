@@ -1,7 +1,8 @@
-// What a pod of another namespace gets of a store, told as JSON.
-//   node --input-type=module - URL TOKENFILE ask    one write without a token, and one with it
-//   … until STATUS                                  how a write ends that is repeated until it ends so
-//   … watch                                         returns when neither a watch nor a write is let in
+// Test client for a pod in another namespace. Prints the cluster's responses as JSON.
+//
+//   node --input-type=module - URL TOKENFILE ask    writes once without a token and once with it
+//   … until DIGIT                                   retries a write until its status starts with DIGIT
+//   … watch                                         waits until a write is denied and the watch is closed
 import { readFileSync } from 'node:fs';
 
 const [url, tokenFile, task, wanted] = process.argv.slice(2);

@@ -1,4 +1,7 @@
-/** A pod of another namespace: what it is told without rights, with them, and when they are taken away. */
+/**
+ * Scenario: a pod in another namespace sends requests without permissions, with permissions, and after they
+ * are revoked.
+ */
 import { readFile } from 'node:fs/promises';
 import { pause } from '../commands.js';
 import { Kubernetes } from '../kubernetes.js';
@@ -9,9 +12,9 @@ const visitorFile = 'test/support/visitor.mjs';
 const tokenFolder = '/var/run/kvorum';
 const accessName = 'visitor';
 const outWithinMs = 2_000;
-/** Of kubectl, which is on the way twice. */
+/** Allowance for the overhead of the two kubectl calls that the measurement includes. */
 const commandMs = 1_000;
-/** Until its watch has begun. */
+/** Time allowed for the client's watch to start. */
 const watchMs = 3_000;
 
 interface Answer {

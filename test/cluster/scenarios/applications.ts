@@ -1,4 +1,4 @@
-/** Applications that go on while everything that operators of a store do is done to it. */
+/** Scenario: sample applications keep running through an upgrade, scaling and a node power loss. */
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';

@@ -1,10 +1,10 @@
-/** Where a store under test is backed up to, and a first backup of it. */
+/** Prepares a backup target for the cluster under test, and creates backups. */
 import { describeTarget, parseTarget } from '../../../core/backup/target-spec.js';
 import { waitFor } from '../commands.js';
 import type { Kubernetes } from '../kubernetes.js';
 import type { Trial } from '../trial.js';
 
-/** As `cluster.backup` and `cluster.restore` take it. */
+/** A backup target in the format of the Helm values `cluster.backup` and `cluster.restore`. */
 export interface BackupPlace {
   target: { claim: { name: string } } | { s3: Record<string, string> };
   credentials?: { secretName: string };
@@ -14,11 +14,11 @@ const backupMsMax = 600_000;
 const secretName = 'backup-credentials';
 const credentials = ['AWS_ACCESS_KEY_ID', 'AWS_SECRET_ACCESS_KEY'];
 
-/** One that nobody has written to: a claim that belongs to no release, or a folder of the bucket. */
+/** Creates an empty backup target: a PVC that belongs to no Helm release, or a new prefix in the bucket. */
 export async function backupPlace({ kubernetes, installation }: Trial): Promise<BackupPlace> {
   const name = `backups-${Date.now().toString(36)}`;
   const text = installation.fire.target;
-  // Before anything is installed there.
+  // The namespace may not exist yet, because this can run before the installation.
   await apply(kubernetes, { apiVersion: 'v1', kind: 'Namespace', metadata: { name: kubernetes.namespace } });
   if (text === '') {
     await apply(kubernetes, {
@@ -38,7 +38,7 @@ export async function backupPlace({ kubernetes, installation }: Trial): Promise<
   return { target: { s3 }, credentials: { secretName } };
 }
 
-/** Makes one, and ends when it is known to be whole. */
+/** Creates a KvorumBackup and waits for it to finish. Throws unless it succeeds. */
 export async function backUp(kubernetes: Kubernetes, name: string): Promise<void> {
   await apply(kubernetes, {
     ...{ apiVersion: 'kvorum.dev/v1alpha1', kind: 'KvorumBackup', metadata: { name } },

@@ -1,4 +1,7 @@
-/** Careless clients all the while workers are replaced: nothing fails over, and others notice little. */
+/**
+ * Scenario: workers are replaced while misbehaving clients run. No partition may fail over, and other clients
+ * should be barely affected.
+ */
 import { readFile } from 'node:fs/promises';
 import { pause, waitFor } from '../commands.js';
 import { isReady } from '../kubernetes.js';
@@ -7,7 +10,7 @@ import type { Action, Trial } from '../trial.js';
 
 const clientsFile = 'bench/careless/clients.mjs';
 const podName = 'careless';
-/** They are started again until the workers are done. */
+/** Duration of one run of the misbehaving clients. They are restarted until the rollout is complete. */
 const spellSeconds = 30;
 const rolloutMsMax = 600_000;
 const operatorPort = 8_080;
@@ -80,7 +83,7 @@ class CarelessClients {
 }
 
 async function startPod(kubernetes: Kubernetes, image: string): Promise<void> {
-  // What the clients themselves need must not be what the workers lack.
+  // Resource limits keep the clients from starving the workers of CPU and memory.
   const container = {
     name: 'main',
     image,
@@ -97,7 +100,7 @@ async function startPod(kubernetes: Kubernetes, image: string): Promise<void> {
   await kubernetes.kubectl(['wait', `pod/${podName}`, '--for=condition=Ready', '--timeout=60s']);
 }
 
-/** Partitions, as the operators count them. */
+/** Returns the number of partition failovers, summed over the operators' metrics. */
 async function failedOver(kubernetes: Kubernetes): Promise<number> {
   const operators = await kubernetes.pods('operator');
   const urls = operators.map(({ status }) => `http://${status.podIP ?? ''}:${operatorPort}/metrics`);

@@ -1,4 +1,6 @@
-/** All scenarios in the order in which they run, each with the faults that it needs commands for. */
+/**
+ * Lists all Kubernetes scenarios in execution order, with the fault injection commands that each requires.
+ */
 import type { Fault } from '../commands.js';
 import type { Trial } from '../trial.js';
 import { rights } from './access.js';
@@ -20,11 +22,13 @@ import { ringAndVolumeDeleted, volumeFromBefore, volumesSwapped } from './volume
 import { podDeleted, processKilled, volumeDeleted } from './worker-loss.js';
 
 export interface Scenario {
-  /** As it is asked for on the command line. */
+  /** Name that selects the scenario on the command line. */
   name: string;
   needs: Fault[];
   run: (trial: Trial) => Promise<void>;
-  /** Makes sense again while operators are killed at random. */
+  /**
+   * Whether `--kill-operator` applies: the scenario is also meaningful while operators are killed at random.
+   */
   isRepeated?: boolean;
 }
 
@@ -68,6 +72,6 @@ export const scenarios: Scenario[] = [
   // These two install their own clusters, in other namespaces. The second also removes the main one.
   { name: 'no-cluster-key', needs: [], run: noClusterKey },
   { name: 'older-operator', needs: [], run: olderOperator },
-  // It removes the store, and begins another with the earlier release.
+  // Removes the cluster and installs a new one with the earlier release.
   { name: 'earlier-release', needs: [], run: earlierRelease },
 ];

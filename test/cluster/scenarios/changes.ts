@@ -1,14 +1,17 @@
-/** Changes that a user asks for, and the control plane's absence: none of them may cost a request. */
+/**
+ * Scenarios for planned changes (upgrades, rollbacks, scaling, volume expansion, pausing) and for a
+ * Kubernetes control plane outage. None of these may cause a request to fail.
+ */
 import { helm, inflict, pause, waitFor } from '../commands.js';
 import { someWorker } from '../faulted-nodes.js';
 import { isReady } from '../kubernetes.js';
 import type { Action, Trial } from '../trial.js';
 
 const controlPlaneDownMs = 60_000;
-/** Whoever waits longer has met a standstill. On a machine that others kept busy four workers took 310 s. */
+/** A rollout that takes longer is considered stalled. On a busy host, four workers took 310 s. */
 const rolloutMsMax = 600_000;
 
-/** Looks at the workers all the while and remembers how many were not ready at once. */
+/** Polls the workers until stopped, and records the maximum number that were not ready at the same time. */
 function watchUnready(trial: Trial): { stop: () => Promise<number> } {
   let worst = 0;
   const over = new AbortController();
@@ -38,7 +41,9 @@ async function waitForImage(trial: Trial, image: string): Promise<void> {
   });
 }
 
-/** To the next image, or back where it is the present one. */
+/**
+ * Performs a rolling upgrade to the next image, or back to the original if the next image is already running.
+ */
 export async function upgrade(trial: Trial): Promise<void> {
   return rolledOut(trial, 'rolling upgrade', await otherImage(trial), (to) => trial.helmUpgrade([], to));
 }
@@ -128,7 +133,7 @@ export async function earlierRelease(trial: Trial): Promise<void> {
   );
 }
 
-/** As a user would do it, by helm: the operators get the broken image too. */
+/** Upgrades to a nonexistent image with Helm, as a user would, so that the operators are affected too. */
 export function brokenUpgrade(trial: Trial): Promise<void> {
   return trial.underLoad('broken image, then a good one', { failsNothing: true, retries: 1 }, async () => {
     const { kubernetes, installation } = trial;
@@ -150,7 +155,9 @@ export function brokenUpgrade(trial: Trial): Promise<void> {
   });
 }
 
-/** Larger disks: the claims ask for them, or the status says why that cannot be. */
+/**
+ * Increases the volume size. Either all PVCs request the new size, or the status explains why they cannot.
+ */
 export function grow(trial: Trial): Promise<void> {
   return trial.underLoad('larger volumes', { failsNothing: true, retries: 0 }, async () => {
     const { kubernetes } = trial;
@@ -172,7 +179,7 @@ interface ClaimList {
   items: { spec: { resources: { requests: { storage: string } } } }[];
 }
 
-/** Nothing is changed, though much is asked for; what is lost is failed over all the same. */
+/** Checks that a paused cluster ignores spec changes, but still fails over when a worker is lost. */
 export function paused(trial: Trial): Promise<void> {
   return trial.underLoad('paused', { unavailableMsMax: 2_000 }, async () => {
     const { kubernetes, installation } = trial;

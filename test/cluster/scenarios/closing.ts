@@ -1,13 +1,14 @@
 /**
- * A store that is open is closed while it is used, as the handbook says, and opened again. Its clients go
- * over to TLS and tokens while both are allowed; meanwhile the certificate and the cluster key are changed.
+ * Scenario: enables authentication and TLS under load by the documented procedure, then disables them again.
+ * Clients switch to TLS and tokens while both modes are accepted. In between, the certificate and the cluster
+ * key are rotated.
  */
 import { pause, waitFor } from '../commands.js';
 import type { Trial } from '../trial.js';
 import { changeClusterKey } from './cluster-key.js';
 
 const spreadMsMax = 240_000;
-/** Until nodes have handed a changed Secret to their pods, and each worker has read it again. */
+/** Time allowed for kubelets to propagate a changed Secret to the pods, and for every worker to reload it. */
 const certificateSpreadMs = 120_000;
 
 export function closing(trial: Trial): Promise<void> {

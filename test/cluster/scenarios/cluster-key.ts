@@ -1,4 +1,7 @@
-/** Who gets into the peer ports: strangers of another namespace do not, and a changed key costs nobody. */
+/**
+ * Scenarios for peer authentication: pods without the cluster key are rejected, and key rotation fails no
+ * request.
+ */
 import { randomBytes } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import { pause, waitFor } from '../commands.js';
@@ -8,7 +11,9 @@ import type { Trial } from '../trial.js';
 
 const strangerFile = 'test/support/stranger.mjs';
 const peerPort = 7_400;
-/** Until kubelets have written a changed Secret into the pods, and each process has read it again. */
+/**
+ * Time allowed for kubelets to propagate a changed Secret to the pods, and for every process to reload it.
+ */
 const keySpreadMs = 120_000;
 
 function restartsOf(pods: readonly PodView[]): string {
@@ -17,7 +22,7 @@ function restartsOf(pods: readonly PodView[]): string {
     .join();
 }
 
-/** All that once ended a store, from a pod that has no rights at all. */
+/** Sends known attacks to the peer ports from an unprivileged pod in another namespace. */
 export function strangers(trial: Trial): Promise<void> {
   return trial.underLoad('strangers of another namespace', { failsNothing: true }, async () => {
     const { kubernetes } = trial;
@@ -70,7 +75,7 @@ async function visit(
   return JSON.parse(output) as { spoke: number; answered: number };
 }
 
-/** As the handbook says: a new key on top of the old one, then alone. */
+/** Rotates the cluster key as documented: adds the new key above the old one, then removes the old one. */
 export async function changeClusterKey(kubernetes: Kubernetes): Promise<void> {
   const secret = `${kubernetes.release}-cluster-key`;
   const { data } = await kubernetes.get<{ data: { keys: string } }>('secret', secret);
@@ -83,7 +88,7 @@ export async function changeClusterKey(kubernetes: Kubernetes): Promise<void> {
   }
 }
 
-/** A new worker joins by the changed one. */
+/** Rotates the cluster key, then checks that a restarted worker joins with the new key. */
 export function keyChanged(trial: Trial): Promise<void> {
   return trial.underLoad('cluster key changed', { failsNothing: true }, async () => {
     const { kubernetes } = trial;

@@ -1,6 +1,6 @@
 /**
- * `kubectl kvorum` at a real API server: what the page of the command says, keys and values as they are
- * written, and a pod that goes while its connection is in use, by writes, a watch and an import.
+ * Scenario: `kubectl kvorum` against a real API server. Runs the documented commands and the client test
+ * cases, then deletes pods while writes, a watch and an import use their connections.
  */
 import { mkdtemp, readFile, rm, symlink, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -18,7 +18,9 @@ const page = 'docs/command_line.md';
 const command = 'kubectl kvorum ';
 const lanes = 10;
 const rows = 10_000;
-/** Of the writes before a pod goes, and after the last one is back. */
+/**
+ * Duration of the writes before the first pod is deleted. `afterwardsMs` applies after the last one is back.
+ */
 const writingMs = 2_000;
 const afterwardsMs = 2_000;
 const replicationTimeoutMs = 300_000;
@@ -52,7 +54,7 @@ export function kubectlKvorum(trial: Trial): Promise<void> {
   });
 }
 
-/** Again and again. */
+/** Imports the same rows repeatedly until `isOver` returns true, then verifies them. */
 async function importRows(place: readonly string[], isOver: () => boolean): Promise<void> {
   const folder = await mkdtemp(path.join(tmpdir(), 'kvorum-rows-'));
   const file = path.join(folder, 'rows');
@@ -66,7 +68,10 @@ async function importRows(place: readonly string[], isOver: () => boolean): Prom
   }
 }
 
-/** As a person with the package types them; only the place is said besides. */
+/**
+ * Runs the documented commands as a user would, adding only the namespace and the cluster. Returns their
+ * count.
+ */
 async function pasteLines(namespace: string, release: string): Promise<number> {
   const lines = (await readFile(page, 'utf8')).split('\n').filter((line) => line.startsWith(command));
   if (lines.length === 0) throw new Error(`${page} has no lines to paste`);
@@ -85,8 +90,8 @@ async function pasteLines(namespace: string, release: string): Promise<number> {
 }
 
 /**
- * All writes should succeed: one that does not ends the scenario. Afterwards each is looked for, also among
- * what a watch was told.
+ * Writes continuously while `harm` runs; a failed write fails the scenario. Then counts the writes that
+ * cannot be read back or that the watch did not deliver.
  */
 async function writeMeanwhile(
   kv: Collection<string>,

@@ -1,6 +1,6 @@
 /**
- * Everything burns: the release and all of its volumes go while clients write. One install makes the store
- * anew out of its backup, and what the clients saw before tells what is missing.
+ * Disaster recovery scenario: the release and all of its volumes are deleted while clients write. A single
+ * install restores the cluster from its backup, and the client history determines which data was lost.
  */
 import { helm, pause, waitFor } from '../commands.js';
 import { historyOf } from '../history-of-load.js';
@@ -15,12 +15,12 @@ import { keptRows, readRows, storeKeptRows } from './many-rows.js';
 
 const installMsMax = 180_000;
 const restoreMsMax = 600_000;
-/** Until all that a mark of the log needs lies in its place, on a busy machine. */
+/** Time allowed on a busy host for all files of a restore point to reach the backup target. */
 const markMsMax = 15_000;
-/** Writes that are old enough to be judged. */
+/** Duration of the writes that are older than the allowed loss window, and therefore must be restored. */
 const judgedMs = 5_000;
 const afterwardsMs = 4_000;
-/** So many that each second of the last minutes is told of by the last write to some key. */
+/** Enough keys that every second of the last minutes is represented by the final write to some key. */
 const loadKeys = 500;
 
 export function everythingBurns(trial: Trial): Promise<void> {
@@ -69,7 +69,7 @@ export function everythingBurns(trial: Trial): Promise<void> {
   });
 }
 
-/** What the clients saw meanwhile. */
+/** Runs `act` under load and returns the client history. */
 async function underWrites(load: Load, plan: LoadPlan, act: () => Promise<void>): Promise<HistoryCall[]> {
   await load.start(plan);
   try {
@@ -85,7 +85,9 @@ function jsonValue(field: string, value: object): string[] {
   return ['--set-json', `cluster.${field}=${JSON.stringify(value)}`];
 }
 
-/** Without notice: nothing can be saved any more. */
+/**
+ * Deletes the release, its pods and its volumes without a grace period, so that no more data can be archived.
+ */
 async function burn(kubernetes: Kubernetes): Promise<void> {
   const { namespace, release } = kubernetes;
   await helm(['uninstall', release, '--namespace', namespace]);
@@ -104,7 +106,10 @@ export async function removeCluster(kubernetes: Kubernetes): Promise<void> {
   await deleteVolumes(kubernetes);
 }
 
-/** Once more when the pods are gone: while their StatefulSet is there, it makes new ones. */
+/**
+ * Deletes the workers' PVCs. Call it again after the pods are gone, because the StatefulSet recreates PVCs as
+ * long as it exists.
+ */
 async function deleteVolumes(kubernetes: Kubernetes, ...options: string[]): Promise<void> {
   const selector = `app.kubernetes.io/instance=${kubernetes.release},app.kubernetes.io/component=worker`;
   await kubernetes.kubectl(['delete', 'pvc', `--selector=${selector}`, '--timeout=90s', ...options]);

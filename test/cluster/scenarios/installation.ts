@@ -1,4 +1,6 @@
-/** From nothing to a whole cluster, the commands a user pastes, and the way out and back. */
+/**
+ * Scenarios for installation, the documented quick start commands, and reinstallation with existing volumes.
+ */
 import { spawn } from 'node:child_process';
 import { readFile } from 'node:fs/promises';
 import { helm, pause, run, waitFor } from '../commands.js';
@@ -9,12 +11,13 @@ import type { Row, Trial } from '../trial.js';
 const installTimeoutMs = 180_000;
 const installPromiseMs = 90_000;
 /**
- * Kubernetes takes away what belonged to what was removed. A worker ends within its grace of 30 s; once a pod
- * was still listed after 90 s, a minute after its node had been without an API server.
+ * Time allowed for Kubernetes to garbage-collect a release. A worker exits within its 30 s grace period, but
+ * after an API server outage a pod can remain listed for more than 90 s.
  */
 const clearingTimeoutMs = 240_000;
 const handbooks = ['README.md', 'docs/kubernetes.md'];
 
+/** Runs a scenario without the load generator, and records its result as a row of the table. */
 export async function recorded(
   trial: Trial,
   scenario: string,
@@ -48,7 +51,7 @@ export function install(trial: Trial): Promise<void> {
   });
 }
 
-/** The loss of a node takes no more workers than it must. */
+/** Checks that workers are spread evenly, so that a node failure affects as few of them as possible. */
 async function checkSpread({ kubernetes }: Trial, row: Row): Promise<void> {
   const nodes = await kubernetes.nodeNames();
   const homes = (await kubernetes.pods('worker')).map(({ spec }) => spec.nodeName ?? '');
@@ -65,7 +68,7 @@ export function helmTest(trial: Trial): Promise<void> {
   });
 }
 
-/** The lines for this port that start with curl, as they stand in the handbooks, against a port-forward. */
+/** Runs the documentation's curl commands for `localhost:8080` through a port-forward. */
 export function pastedCommands(trial: Trial): Promise<void> {
   return recorded(trial, 'port-forward and curl', '', async (row) => {
     const { namespace, release } = trial.kubernetes;
@@ -119,7 +122,7 @@ export function reinstall(trial: Trial): Promise<void> {
   });
 }
 
-/** Resolves when nothing of the release is left but its volumes. */
+/** Resolves when only the volumes of the release remain. */
 export async function cleared(kubernetes: Kubernetes): Promise<void> {
   const kinds =
     'all,configmaps,leases,poddisruptionbudgets,serviceaccounts,roles,rolebindings,kvorumclusters';
@@ -132,8 +135,8 @@ export async function cleared(kubernetes: Kubernetes): Promise<void> {
 }
 
 /**
- * Writes or reads this many keys from a pod, and says what a reader has to find. The nodes' way to a Service
- * that is new takes a moment: what counts here is the data.
+ * Writes or reads `count` keys from a pod and returns their values as text. Requests are retried, because a
+ * new Service takes a moment to become routable and only the data matters here.
  */
 async function throughService(trial: Trial, method: 'PUT' | 'GET', count: number): Promise<string> {
   const { host, port } = await trial.serviceTarget();

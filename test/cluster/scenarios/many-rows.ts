@@ -1,10 +1,10 @@
-/** Many keys at once, written and read through the Service by the pod of the load. */
+/** Imports and exports keys in bulk through the Service, from the load generator's pod. */
 import { waitFor } from '../commands.js';
 import { parseVersion } from '../history-of-load.js';
 import type { FoundRow } from '../restored-state.js';
 import type { Trial } from '../trial.js';
 
-/** Of one request. */
+/** Maximum number of rows per import request. */
 const rowsMax = 50_000;
 const storeMsMax = 120_000;
 const readMsMax = 300_000;
@@ -13,11 +13,11 @@ interface ExportedRow {
   key: string;
   value: string;
   version: string;
-  /** In the last line alone. */
+  /** Set only on the last line of an export. */
   end?: true;
 }
 
-/** Sends what it is given to an import. */
+/** Script that sends its standard input to the import endpoint. */
 const importProgram = `
   import { buffer } from 'node:stream/consumers';
   const response = await fetch(process.argv[1] + '/v1/import', { method: 'PUT', body: await buffer(process.stdin) });
@@ -29,7 +29,7 @@ const exportProgram = `
   if (!response.ok) throw new Error(response.status + ' ' + (await response.text()));
   await pipeline(response.body, process.stdout);`;
 
-/** What each of these keys has. */
+/** Returns the generated keys and values for the indexes from `from` up to, but excluding, `to`. */
 export function keptRows(prefix: string, from: number, to: number): [key: string, value: string][] {
   return Array.from({ length: to - from }, (_, at) => [`${prefix}${from + at}`, `kept-${from + at}`]);
 }
@@ -50,7 +50,7 @@ export async function importRows(trial: Trial, rows: readonly object[]): Promise
   await waitFor('an import', storeMsMax, () => inPod(trial, importProgram, [], input));
 }
 
-/** An export of all keys that begin so. */
+/** Exports all keys with the prefix. */
 export async function readRows(trial: Trial, prefix: string): Promise<FoundRow[]> {
   const lines = (await inPod(trial, exportProgram, [prefix])).trimEnd().split('\n');
   const rows = lines.map((line) => JSON.parse(line) as ExportedRow);

@@ -1,4 +1,4 @@
-/** A node is lost: its power, its cable, for a while or for good. */
+/** Scenarios for node failures: power loss, network partition, and permanent loss. */
 import { inflict, pause, waitFor } from '../commands.js';
 import { someWorker, victimNode, waitForNode } from '../faulted-nodes.js';
 import type { LoadCall } from '../history-of-load.js';
@@ -30,7 +30,10 @@ export async function losePower(trial: Trial, withOperator = false) {
   return { harmedAt, remarks: [`${node} with ${workers} workers, down for ${downMs / 1_000} s`] };
 }
 
-/** A client inside the cut-off node asks its worker: what it is told is right, or it is told nothing. */
+/**
+ * Partitions a node from the network. A client on that node must get correct responses from its worker, or
+ * none.
+ */
 export function cutOff(trial: Trial): Promise<void> {
   return trial.underLoad(
     'node cut off, old primary alive',
@@ -42,7 +45,7 @@ export function cutOff(trial: Trial): Promise<void> {
       const worker = await someWorker(kubernetes, node);
       const inside = await Load.deploy(kubernetes, 'load-inside', node, trial.installation.image);
       const targets = [{ host: worker.status.podIP ?? '', port: 8080 }];
-      // The same keys; values of its own.
+      // Writes the same keys as the main load, with distinct values.
       await inside.start({ ...plan, targets, ratePerSecond: 40, valuePrefix: 'inside' });
       await pause(2_000);
       const harmedAt = performance.now();
@@ -76,7 +79,7 @@ export async function goneForGood(trial: Trial): Promise<void> {
     await inflict('NODE_KILL', node);
     await inflict('NODE_DELETE', node);
     const remarks = [node];
-    // Every key on all its replicas, although workers are missing for as long as the node's disks are.
+    // Waits on the partition counts, because workers remain missing for as long as the node's disks do.
     await waitFor('full replication on the nodes that are left', 300_000, async () => {
       const { status } = await trial.kubernetes.cluster();
       const { total, fullyReplicated } = status?.partitions ?? {};

@@ -1,4 +1,4 @@
-/** Operators are lost at random moments while something goes on: clients must not notice more of it. */
+/** Repeats scenarios while operators are killed at random times. Clients must not see additional failures. */
 import { OperatorKiller } from '../operator-killer.js';
 import type { Trial } from '../trial.js';
 import { scale, upgrade } from './changes.js';

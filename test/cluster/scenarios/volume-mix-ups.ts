@@ -1,4 +1,7 @@
-/** Volumes that come back wrong: a worker gets another one, an older image, or none, and no ring either. */
+/**
+ * Scenarios for volume mistakes: a worker gets another worker's volume, a stale disk, or an empty volume
+ * while the ring is also deleted.
+ */
 import { pause, waitFor } from '../commands.js';
 import { onProcessOf, someWorker } from '../faulted-nodes.js';
 import type { Kubernetes } from '../kubernetes.js';
@@ -9,13 +12,16 @@ interface Claim {
   spec: { volumeName: string; accessModes: string[]; resources: object; storageClassName: string };
 }
 
-/** The claims of the last two workers are exchanged, and put right once both have said what is wrong. */
+/**
+ * Swaps the volumes of the last two workers, and swaps them back once both workers have reported the
+ * mismatch.
+ */
 export function volumesSwapped(trial: Trial): Promise<void> {
   return trial.underLoad("two workers' volumes swapped, then put right", {}, async () => {
     const { kubernetes } = trial;
     const { workers } = (await kubernetes.cluster()).spec;
     const names = [workers - 2, workers - 1].map((ordinal) => `${kubernetes.release}-worker-${ordinal}`);
-    // What a person does by hand an operator that is paused leaves alone.
+    // Pauses the operator, so that it does not revert the manual changes.
     await trial.helmUpgrade(['--set', 'cluster.paused=true']);
     const harmedAt = performance.now();
     await exchangeClaims(kubernetes, names, workers);
@@ -32,7 +38,7 @@ export function volumesSwapped(trial: Trial): Promise<void> {
   });
 }
 
-/** The line of its log that names the other worker. */
+/** Returns the worker's log line that reports the volume's real owner, or undefined if there is none yet. */
 async function complaint(kubernetes: Kubernetes, name: string, owner: string): Promise<string | undefined> {
   for (const which of [[], ['--previous']]) {
     const text = await kubernetes.kubectl(['logs', name, ...which]).catch(() => '');
@@ -42,7 +48,7 @@ async function complaint(kubernetes: Kubernetes, name: string, owner: string): P
   return undefined;
 }
 
-/** With their pods gone meanwhile; no volume is touched. */
+/** Stops the workers, rebinds their PVCs to each other's volumes, and restarts them. No data is modified. */
 async function exchangeClaims(kubernetes: Kubernetes, names: string[], workers: number): Promise<void> {
   const scale = (replicas: number) =>
     kubernetes.kubectl(['scale', `statefulset/${kubernetes.release}-worker`, `--replicas=${replicas}`]);
@@ -93,7 +99,7 @@ async function patchVolume(kubernetes: Kubernetes, volume: string, spec: object)
 const files = '{log,table}.db*';
 const writtenSinceMs = 10_000;
 
-/** The files of one moment come back after ten seconds of writes, while all others are there. */
+/** Rolls back one worker's files by ten seconds of writes, while all other workers keep running. */
 export function volumeFromBefore(trial: Trial): Promise<void> {
   return trial.underLoad('a volume restored from an older copy', {}, async () => {
     const pod = await someWorker(trial.kubernetes);
@@ -103,13 +109,16 @@ export function volumeFromBefore(trial: Trial): Promise<void> {
     await pause(writtenSinceMs);
     const harmedAt = performance.now();
     const restore = `rm ${data}/${files} && mv ${data}/before/* ${data}/`;
-    // What it has open is not what the next process finds.
+    // The process keeps its open files; only the next process sees the restored ones.
     await onProcessOf(pod, `kill -STOP $pid && ${restore} && kill -9 $pid`);
     return { harmedAt, remarks: [pod.metadata.name] };
   });
 }
 
-/** What the ring was is then known by the workers alone, one of which is gone. */
+/**
+ * Deletes the ring's ConfigMap and one worker's volume, so that the ring must be recovered from the other
+ * workers.
+ */
 export function ringAndVolumeDeleted(trial: Trial): Promise<void> {
   return trial.underLoad("the ring's ConfigMap and a volume deleted", {}, async () => {
     const { kubernetes } = trial;

@@ -1,4 +1,4 @@
-/** A worker is lost: its pod, its process, its disk. */
+/** Scenarios for the loss of a worker's pod, process or volume. */
 import { waitFor } from '../commands.js';
 import { killProcessOf, someWorker } from '../faulted-nodes.js';
 import type { Trial } from '../trial.js';
@@ -27,7 +27,7 @@ export function processKilled(trial: Trial): Promise<void> {
   });
 }
 
-/** The claim goes with its pod; the new pod gets an empty volume. */
+/** Deletes a worker's PVC together with its pod, so that the new pod gets an empty volume. */
 export function volumeDeleted(trial: Trial): Promise<void> {
   return trial.underLoad("a worker's volume deleted", { unavailableMsMax: processLossMsMax }, async () => {
     const { kubernetes } = trial;

@@ -1,4 +1,4 @@
-// Stores and reads back with the client that openapi-generator makes for C#.
+// Writes and reads back values with the generated C# client.
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Org.OpenAPITools.Api;

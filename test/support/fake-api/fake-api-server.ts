@@ -1,6 +1,7 @@
 /**
- * An API server in memory: versions, conflicts, preconditions, server-side apply, watches with bookmarks and
- * 410. Every state that ever was is kept, so that a test can show an operator an old one.
+ * In-memory Kubernetes API server with resource versions, conflicts, preconditions, server-side apply, and
+ * watches with bookmarks and 410 Gone. It keeps the full change history, so that a test can serve stale state
+ * to an operator.
  */
 import { applyPatch, failure, isObject, mergePatch, sameJson } from './fake-objects.js';
 import type { ApiAnswer, StoredObject } from './fake-objects.js';
@@ -47,12 +48,12 @@ const withStatus = new Set([
 
 export class FakeApiServer {
   version = 1_000;
-  /** Watches from before this get 410. */
+  /** Watches that start before this resource version get 410 Gone. */
   compactedBefore = 0;
   readonly changes: Change[] = [];
-  /** What stands at paths that hold no objects, such as public keys. */
+  /** Static documents by path, such as the service account issuer's public keys. */
   readonly documents = new Map<string, unknown>();
-  /** Volume classes that cannot grow. */
+  /** Storage classes that do not support volume expansion. */
   readonly fixedClasses = new Set<string>();
   private readonly objects = new Map<string, StoredObject>();
   private readonly appliedBy = new Map<string, unknown>();
@@ -92,7 +93,7 @@ export class FakeApiServer {
     return this.all(collection).find((object) => object.metadata.name === name);
   }
 
-  /** What a collection was at a version. */
+  /** Returns the objects of a collection as of a resource version. */
   stateAt(collection: string, version: number): StoredObject[] {
     const state = new Map<string, StoredObject>();
     for (const change of this.changes) {
@@ -104,7 +105,7 @@ export class FakeApiServer {
     return [...state.values()];
   }
 
-  /** As a controller of Kubernetes itself would: no version is compared. */
+  /** Updates an object without a resource version check, on behalf of a built-in Kubernetes controller. */
   update(object: StoredObject, change: (copy: StoredObject) => void): void {
     const key = [...this.objects].find(([, stored]) => stored.metadata.uid === object.metadata.uid)?.[0];
     const current = key === undefined ? undefined : this.objects.get(key);
@@ -114,7 +115,7 @@ export class FakeApiServer {
     this.store(key, this.collectionOf(current), current, copy);
   }
 
-  /** Takes it away for good, and with it what it owns. */
+  /** Deletes an object immediately and cascades to the objects that it owns. */
   erase(object: StoredObject): void {
     const key = [...this.objects].find(([, stored]) => stored.metadata.uid === object.metadata.uid)?.[0];
     const current = key === undefined ? undefined : this.objects.get(key);
@@ -312,7 +313,10 @@ export class FakeApiServer {
     return { status: 200, body: shown(current) };
   }
 
-  /** A pod is only marked; its kubelet takes it away. */
+  /**
+   * Starts the graceful deletion of a pod, which its kubelet completes. A grace period of 0 deletes it
+   * immediately.
+   */
   terminate(pod: StoredObject, gracePeriodSeconds: number | null): void {
     if (gracePeriodSeconds === 0) return this.erase(pod);
     if (pod.metadata.deletionTimestamp !== undefined) return;
@@ -330,7 +334,7 @@ export class FakeApiServer {
   }
 }
 
-/** As it is sent: without what only this server knows. */
+/** Returns a copy of the object as sent to clients, without the internal `collection` field. */
 export function shown(object: StoredObject): StoredObject {
   const copy = structuredClone(object);
   Reflect.deleteProperty(copy, 'collection');

@@ -1,4 +1,4 @@
-/** Objects of the fake API server: JSON that it stores and does not understand beyond what its rules need. */
+/** Object types and JSON patch helpers of the fake API server, which treats objects as mostly opaque JSON. */
 import type { Metadata } from '../../../operator/kubernetes/api/api-objects.js';
 
 export interface StoredObject {
@@ -36,7 +36,7 @@ export function canonical(value: unknown): string {
   });
 }
 
-/** RFC 7386: null removes a field, objects are merged, everything else is replaced. */
+/** Applies a JSON Merge Patch (RFC 7386): null removes a field, objects merge, and other values replace. */
 export function mergePatch(target: unknown, patch: unknown): unknown {
   if (!isObject(patch)) return patch;
   const result: Record<string, unknown> = isObject(target) ? { ...target } : {};
@@ -48,8 +48,8 @@ export function mergePatch(target: unknown, patch: unknown): unknown {
 }
 
 /**
- * Server-side apply, as far as the operator uses it: what is applied is merged in, what the same manager
- * applied before and does not now is removed; lists are taken whole.
+ * Implements the subset of server-side apply that the operator uses. Applied fields are merged, fields that
+ * the same manager no longer applies are removed, and lists are replaced atomically.
  */
 export function applyPatch(target: unknown, before: unknown, applied: unknown): unknown {
   if (!isObject(applied)) return applied;

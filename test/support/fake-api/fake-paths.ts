@@ -1,11 +1,11 @@
-/** Paths and selectors of the fake API server. */
+/** Parses the request paths and evaluates the selectors of the fake API server. */
 import type { StoredObject } from './fake-objects.js';
 
 export interface ObjectPath {
   /** Group, version and resource. */
   collection: string;
   resource: string;
-  /** '' for what no namespace holds. */
+  /** Empty for cluster-scoped resources. */
   namespace: string;
   name: string | null;
   subresource: string;

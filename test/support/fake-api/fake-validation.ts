@@ -1,4 +1,4 @@
-/** What the API server refuses to change, of the kinds that the operator writes. */
+/** Validation of the fake API server: rejects forbidden updates to StatefulSets and PVCs. */
 import { isObject, sameJson } from './fake-objects.js';
 import type { StoredObject } from './fake-objects.js';
 

@@ -1,7 +1,7 @@
 /**
- * What Kubernetes makes of a StatefulSet: pods and volumes by the workload controller, and on each node a
- * kubelet that starts, watches and ends them. A node that is dead does nothing, and its pods stay in
- * Terminating when they are deleted.
+ * Simulates how Kubernetes runs a StatefulSet: the controller creates pods and volumes, and a kubelet on each
+ * node starts, probes and stops the pods. A dead node does nothing, so its deleted pods remain in
+ * Terminating.
  */
 import type { Pod, StatefulSet } from '../../../operator/kubernetes/api/api-objects.js';
 import { canonical } from './fake-objects.js';
@@ -10,11 +10,11 @@ import type { Change, FakeApiServer } from './fake-api-server.js';
 import type { VirtualTime } from './memory-transport.js';
 
 export interface ContainerHooks {
-  /** A container of the pod starts, over the volume of this uid. */
+  /** Called when the pod's container starts. `volume` is the UID of its PVC. */
   started(pod: string, volume: string): void;
-  /** It is told to stop: `done` when it has ended by itself. */
+  /** Called when the container is asked to stop. Call `done` once it has exited. */
   stopping(pod: string, done: () => void): void;
-  /** It is gone, at once. */
+  /** Called when the container is killed without a grace period. */
   killed(pod: string): void;
   isReady(pod: string): boolean;
 }
@@ -33,11 +33,11 @@ interface RunningPod {
 
 export class FakeWorkloads {
   readonly deadNodes = new Set<string>();
-  /** Volumes are disks in the nodes: a pod goes where its volume is. */
+  /** Whether volumes are local to a node, which pins a pod to the node of its volume. */
   localVolumes = false;
-  /** No node takes another pod. */
+  /** Whether all nodes are full, so that no new pod can be scheduled. */
   full = false;
-  /** Pods that the operator had deleted, in order. */
+  /** Pods that the operator deleted, in order. */
   readonly deletions: string[] = [];
   private readonly running = new Map<string, RunningPod>();
   private reacting = false;
@@ -57,7 +57,9 @@ export class FakeWorkloads {
     this.probe();
   }
 
-  /** Its containers die at once, and nobody tells. */
+  /**
+   * Kills a node's containers immediately. Its pods are marked not ready only after the node grace period.
+   */
   killNode(node: string): void {
     this.deadNodes.add(node);
     for (const [name, pod] of this.running) if (pod.node === node) this.hooks.killed(name);
@@ -67,7 +69,7 @@ export class FakeWorkloads {
     });
   }
 
-  /** It is dead and taken out of the cluster: its pods are cleared away after a while. */
+  /** Kills a node and deletes its Node object. Its pods are garbage-collected after a delay. */
   deleteNode(node: string): void {
     this.killNode(node);
     const object = this.server.find('api/v1/nodes', node);
@@ -86,7 +88,7 @@ export class FakeWorkloads {
     }
   }
 
-  /** The process ends, and its kubelet starts it again. */
+  /** Kills the pod's process. The kubelet restarts it. */
   killContainer(name: string): void {
     const pod = this.server.find('api/v1/pods', name);
     const running = this.running.get(name);

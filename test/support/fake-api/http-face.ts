@@ -1,4 +1,6 @@
-/** The fake API server behind HTTP, for the shipping transport: requests, and watches as streams of lines. */
+/**
+ * Serves the fake API server over HTTP, including streaming watches, for testing the production transport.
+ */
 import http from 'node:http';
 import type { AddressInfo } from 'node:net';
 import type { KubeConfig } from '@kubernetes/client-node';
@@ -11,7 +13,7 @@ import { parsePath, selects } from './fake-paths.js';
 export interface HttpFace {
   config: KubeConfig;
   server: http.Server;
-  /** Ends all watches, as a server does now and then. */
+  /** Closes all watches, as a real API server does periodically. */
   endWatches(): void;
   close(): Promise<void>;
 }

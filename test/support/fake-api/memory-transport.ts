@@ -1,7 +1,6 @@
 /**
- * One operator's way to the fake API server, in virtual time, with everything that may go wrong on it: no
- * answer, an old view, watch events that never come, the end of the operator before or after any of its
- * writes.
+ * In-memory transport between one operator and the fake API server, in virtual time. It can inject faults:
+ * connection failures, stale reads, dropped watch events, and an operator crash before or after any write.
  */
 import { replyOf } from '../../../operator/kubernetes/api/api-transport.js';
 import type {
@@ -19,24 +18,24 @@ import { parsePath, selects } from './fake-paths.js';
 export interface VirtualTime {
   now(): number;
   after(delayMs: number, run: () => void): void;
-  /** A promise was settled: what waits for it runs before time goes on. */
+  /** Signals that a promise was settled, so that its continuations run before time advances. */
   settled(): void;
 }
 
 export interface TransportFaults {
   /**
-   * Called for each write that counts, with its number from 1 on; `before`: it never arrives, `after`: its
-   * answer never does.
+   * Decides whether to kill the operator at a counted write, numbered from 1. With `before` the request never
+   * arrives, with `after` the response never arrives, and with null the operator continues.
    */
   killAt?: (write: number, request: ApiRequest) => 'before' | 'after' | null;
-  /** For its first moments it sees the state of this version. */
+  /** Resource version of the stale state that the operator sees during its first seconds. */
   oldVersion?: number;
-  /** Watch events that it is not shown, by their number; the watch ends a while later with 410. */
+  /** Selects watch events to drop, by number. The watch then ends with 410 Gone after a delay. */
   hidden?: (event: number) => boolean;
   killed?: () => void;
-  /** What the operator has no right to. */
+  /** Selects requests to reject with 403 Forbidden. */
   forbidden?: (request: ApiRequest) => boolean;
-  /** It believes to be the active one whatever others do: its Lease is another. */
+  /** Gives the operator a separate Lease, so that it stays active regardless of other operators. */
   ownLease?: boolean;
 }
 
@@ -47,7 +46,7 @@ const bookmarkMs = 1_000;
 const goneAfterMs = 2_000;
 
 export class MemoryTransport implements ApiTransport {
-  /** Writes that change something; renewals of the Lease and Events do not count. */
+  /** Number of write requests, excluding those for Leases and Events. */
   writes = 0;
   readonly requests: ApiRequest[] = [];
   down = false;
@@ -184,7 +183,7 @@ export class MemoryTransport implements ApiTransport {
     return stop;
   }
 
-  /** A view that lags goes on lagging until it has caught up. */
+  /** Returns the extra delay of watch events while the operator still sees stale state. */
   private oldDelay(): number {
     return this.isOld() ? oldForMs - (this.time.now() - this.bornAt) : 0;
   }
@@ -197,7 +196,7 @@ export class MemoryTransport implements ApiTransport {
     if (query.allowWatchBookmarks !== 'true') return;
     this.time.after(bookmarkMs, () => {
       if (over()) return;
-      // One in flight may still be on its way: a bookmark never overtakes.
+      // Uses the same delay as events, so that a bookmark never overtakes an event in flight.
       const resourceVersion = String(this.server.version);
       this.time.after(watchLatencyMs + this.oldDelay(), () =>
         deliver({ type: 'BOOKMARK', object: { metadata: { resourceVersion } } }),

@@ -1,6 +1,6 @@
 /**
- * `pods/portforward` of the fake API server, as kubelets serve it over a WebSocket: each message begins with
- * its channel, 0 for data and 1 for what went wrong, and each channel begins with the number of the port.
+ * Implements `pods/portforward` over WebSocket for the fake API server. Each message starts with its channel
+ * number (0 for data, 1 for errors), and the first message on each channel is the port number.
  */
 import { createHash } from 'node:crypto';
 import type { IncomingMessage, Server } from 'node:http';
@@ -8,11 +8,11 @@ import { connect } from 'node:net';
 import type { Duplex } from 'node:stream';
 
 export interface Forwarding {
-  /** Where a pod listens on this machine; undefined if there is no such pod. */
+  /** Returns the local port on which a pod listens, or undefined if the pod does not exist. */
   portOf: (pod: string) => number | undefined;
-  /** Called with what a pod answers, before that is passed on; true ends the connection instead. */
+  /** Called before data from the pod is forwarded. Returning true closes the connection instead. */
   isCut?: (pod: string) => boolean;
-  /** Not 101: what the API server answers. */
+  /** HTTP status with which to reject the WebSocket upgrade. */
   refusal?: number;
 }
 
@@ -21,7 +21,7 @@ const webSocketId = '258EAFA5-E914-47DA-95CA-C5AB0DC85B11';
 const podPath = /\/pods\/([^/]+)\/portforward\?ports=(\d+)$/;
 const opcodes = { binary: 2, close: 8 };
 
-/** Returns what ends all connections to a pod. */
+/** Serves port-forward requests on `server`. Returns a function that closes all connections to a pod. */
 export function servePortForwards(server: Server, forwarding: Forwarding): (pod: string) => void {
   const open = new Map<Duplex, string>();
   server.on('upgrade', (request: IncomingMessage, socket: Duplex) => {
@@ -62,7 +62,7 @@ function pipe(socket: Duplex, pod: string, port: number, { isCut }: Forwarding):
     if (isCut?.(pod) === true) inside.destroy();
     else socket.write(frame(0, chunk));
   });
-  // A server's socket stays half open otherwise.
+  // An HTTP server's socket would otherwise stay half-open.
   socket.on('end', () => socket.destroy());
   socket.on('close', () => inside.destroy());
   let rest = Buffer.alloc(0);
@@ -91,7 +91,7 @@ interface Unframed {
   rest: Buffer<ArrayBuffer>;
 }
 
-/** The first frame of a client, whose bytes are masked; undefined until all of it is there. */
+/** Parses and unmasks the first WebSocket frame from a client. Returns undefined if it is incomplete. */
 function unframed(bytes: Buffer<ArrayBuffer>): Unframed | undefined {
   if (bytes.length < 2) return undefined;
   const short = (bytes[1] ?? 0) & 0x7f;
