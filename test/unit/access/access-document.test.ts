@@ -1,4 +1,4 @@
-/** What a person writes of rights is understood as a whole, or refused with a sentence. */
+/** Checks that an access policy is either parsed in full or rejected with a descriptive message. */
 import { describe, expect, it } from '@jest/globals';
 import { parseAccess, parseGrant } from '../../../platform/access/access-document.js';
 import { formatRules, readRules } from '../../../platform/access/access-rules.js';
@@ -9,8 +9,8 @@ const document = (spec: string, name = 'carts') => `${head}metadata: {name: ${na
 const rules = `rules: [{keys: ['carts/*', config], verbs: [read, write]}]`;
 const subjects = `subjects: [{tokenSha256: ${hash}}]`;
 
-describe('a text that says who may do what', () => {
-  it('may have several documents, comments, and a place for the cluster', () => {
+describe('an access policy file', () => {
+  it('can have several documents, comments and a cluster field', () => {
     const second = document(
       `{subjects: [{tokenSha256: ${hash.toUpperCase()}}], rules: [{verbs: [view]}], limits: {bytesPerSecond: 50Mi}}`,
       'views',
@@ -68,12 +68,12 @@ describe('a text that says who may do what', () => {
     [document(`{${subjects}, rules: [{keys: [7], verbs: [read]}]}`), '7 in spec.rules[0].keys is no text'],
     [`${document(`{${subjects}, ${rules}}`)}---\nkind: Secret\n`, 'document 2: '],
     [`${head}${head}`, 'Map keys must be unique'],
-  ])('is refused: %#', (text, reason) => {
+  ])('is rejected if it is invalid: %#', (text, reason) => {
     expect(() => parseAccess(text)).toThrow(reason);
   });
 });
 
-describe('rules on their way to workers', () => {
+describe('the serialized access policy', () => {
   const grants = [
     parseGrant(JSON.parse(JSON.stringify(object('views', [{ verbs: ['view'] }])))),
     parseGrant(object('carts', [{ keys: ['{namespace}/*'], verbs: ['read'] }])),
@@ -85,7 +85,7 @@ describe('rules on their way to workers', () => {
     return { apiVersion: 'kvorum.dev/v1alpha1', kind: 'KvorumAccess', metadata: { name }, spec };
   }
 
-  it('arrive as they were, and are the same bytes in any order', () => {
+  it('round-trips, and is byte-identical regardless of grant order', () => {
     const text = formatRules({ mode: 'enforce', grants, issuers });
     expect(formatRules({ mode: 'enforce', grants: grants.toReversed(), issuers })).toBe(text);
     expect(readRules(text)).toEqual({
@@ -94,7 +94,7 @@ describe('rules on their way to workers', () => {
     });
   });
 
-  it('of a later release allow nothing where they are not understood', () => {
+  it('from a newer release grants nothing for fields that are not understood', () => {
     const grant = { name: 'later', spec: { subjects: [{ face: 'kind' }], rules: [{ verbs: ['view'] }] } };
     const { rules: read, leftOut } = readRules(JSON.stringify({ mode: 'later', grants: [grant] }));
     expect(read).toEqual({ mode: 'enforce', grants: [], issuers: [] });

@@ -1,4 +1,7 @@
-/** Which grants are in effect, and what is reported, after each kind of edit to the access file. */
+/**
+ * Tests which grants are in effect, and which problem is reported, after each kind of edit to the access
+ * policy file.
+ */
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
@@ -84,7 +87,7 @@ it.each<[string, string | (() => void), string[], string]>([
   expect(await after(admin + app)).toEqual([['admin', 'app'], '']);
 });
 
-it('does not bring a revoked document back when the file becomes invalid', async () => {
+it('does not restore a revoked document when the file becomes invalid', async () => {
   await after(admin);
   expect(await after('kind: [')).toEqual([['admin'], expect.stringContaining('Flow sequence')]);
 });

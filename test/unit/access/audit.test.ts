@@ -1,4 +1,7 @@
-/** Who did what is written down, without tokens or values, and gaps are told. */
+/**
+ * Tests the audit log: the recorded fields, the omission of tokens and values, and the reporting of dropped
+ * records.
+ */
 import { describe, expect, it } from '@jest/globals';
 import type { KvorumError } from '../../../core/errors.js';
 import { AccessGate } from '../../../node/api/access/access-gate.js';
@@ -44,7 +47,7 @@ function audited(level: AuditLevel, mode: AuthMode = 'enforce') {
 }
 
 describe('the audit log', () => {
-  it('says who changed what', () => {
+  it('records the identity, verb and key of a write', () => {
     const { ask, read } = audited('writes');
     ask(put);
     const who = expect.stringMatching(/^shop, by the token with the hash [\da-f]{8}…$/) as unknown;
@@ -58,7 +61,7 @@ describe('the audit log', () => {
     ['denied', 0, 2],
     ['writes', 1, 2],
     ['all', 2, 2],
-  ] as const)('at the level %s has %d lines of a write and %d of what was refused', (level, done, denied) => {
+  ] as const)('at level %s has %d lines for a write and %d for denied requests', (level, done, denied) => {
     const { ask, read } = audited(level);
     ask(put);
     expect(read().length).toBe(done);
@@ -79,14 +82,14 @@ describe('the audit log', () => {
       ]);
   });
 
-  it('never has a token or a value in it', () => {
+  it('never contains a token or a value', () => {
     const { ask, read } = audited('all');
     ask(put);
     ask(put, { ...visit, authorization: `Bearer ${newToken()}` });
     expect(JSON.stringify(read())).not.toMatch(/kv_|secret/);
   });
 
-  it('names who would be refused while nobody is yet', () => {
+  it('records requests that would be denied in observe mode', () => {
     const { gate, ask, read } = audited('denied', 'observe');
     ask({ type: 'deleteRange', range });
     ask(put, { ...visit, authorization: null });

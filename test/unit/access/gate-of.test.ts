@@ -1,4 +1,4 @@
-/** Whom a worker lets in at its start, by what is on its disk. */
+/** Tests whether a worker admits clients at startup, depending on the access policy on its disk. */
 import { createHash } from 'node:crypto';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -28,12 +28,12 @@ function started(
   return gateOf(settings, { keys: null, kept, tls: { mode: 'none' }, ...around });
 }
 
-it('a worker that was never told anything is open, unless it has to wait', () => {
+it('allows all clients without a stored policy, unless configured to wait for one', () => {
   expect([started(false).isOpen, started(true).isClosed]).toEqual([true, true]);
 });
 
 it.each(['', '{"version":3', '{"version":3,"hash":"00","body":"{}"}'])(
-  'one whose rules are damaged lets nobody in: %j',
+  'rejects all clients when the stored policy is corrupt: %j',
   (contents) => {
     writeFileSync(path.join(folder, 'access.json'), contents);
     expect(started(false).isClosed).toBe(true);

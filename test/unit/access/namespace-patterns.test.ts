@@ -1,4 +1,4 @@
-/** No accepted key pattern gives two namespaces access to the same key. */
+/** Checks that no accepted key pattern gives two namespaces access to the same key. */
 import { expect, it } from '@jest/globals';
 import { readAccess } from '../../../operator/kubernetes/access/compile-access.js';
 import { ownNamespace, patternProblem } from '../../../platform/access/key-pattern.js';

@@ -1,4 +1,6 @@
-/** Every JSON type in every field of access policies, OIDC discovery documents and key sets. */
+/**
+ * Fuzzes access policies, OIDC discovery documents and key sets by putting every JSON type in every field.
+ */
 import { beforeAll, describe, expect, it, jest } from '@jest/globals';
 import { KvorumError } from '../../../core/errors.js';
 import { AccessGate } from '../../../node/api/access/access-gate.js';

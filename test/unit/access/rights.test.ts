@@ -1,4 +1,4 @@
-/** Rules add up, and are compared byte by byte. */
+/** Checks that access rules are additive and that key patterns are matched bytewise. */
 import { describe, expect, it } from '@jest/globals';
 import fc from 'fast-check';
 import { Rights } from '../../../core/access/rights.js';
@@ -12,8 +12,8 @@ const mayRead = (rights: Rights, key: string) =>
 const mayList = (rights: Rights, prefix: string) =>
   rights.lacking([{ verb: 'read', keys: rangeOfPrefix(Buffer.from(prefix)) }]) === null;
 
-describe('rights', () => {
-  it('end where a pattern ends', () => {
+describe('permissions', () => {
+  it('cover only the keys that a pattern matches', () => {
     const rights = rightsOf('shop/*', 'config');
     const read = ['shop/', 'shop/1', 'shop/../x', 'config'];
     expect(read.filter((key) => !mayRead(rights, key))).toEqual([]);
@@ -21,7 +21,7 @@ describe('rights', () => {
     expect(other.filter((key) => mayRead(rights, key))).toEqual([]);
   });
 
-  it('to a range need all of it, whichever rules give it', () => {
+  it('for a range require all of it to be covered, by any combination of rules', () => {
     const rights = rightsOf('a*', 'b*', 'd/*');
     expect(['a', 'ab', 'b', 'd/', 'd/x'].filter((prefix) => !mayList(rights, prefix))).toEqual([]);
     expect(['', 'c', 'd'].filter((prefix) => mayList(rights, prefix))).toEqual([]);
@@ -32,14 +32,14 @@ describe('rights', () => {
     expect(mayList(rightsOf('*'), '')).toBe(true);
   });
 
-  it('to keys say nothing of the store as a whole, and the other way round', () => {
+  it('for keys are independent of cluster-wide permissions', () => {
     const view = [{ verb: 'view', keys: null }] as const;
     expect(rightsOf('*').lacking(view)).toEqual(view[0]);
     const viewer = new Rights([{ verbs: ['view'], keys: [] }]);
     expect([viewer.lacking(view), mayRead(viewer, 'a')]).toEqual([null, false]);
   });
 
-  it('are those that the patterns name', () => {
+  it('agree with a reference implementation of pattern matching', () => {
     const text = fc.string({ unit: fc.constantFrom('a', 'b', 'é', '￿', '\u0001'), maxLength: 3 });
     const pattern = fc
       .tuple(text, fc.boolean())
@@ -58,12 +58,12 @@ describe('rights', () => {
 });
 
 it.each(['', 'a*b', '**', '\0', '{namespace}*', '\ud800', 'k'.repeat(1_025)])(
-  '%j is no pattern',
+  'rejects the key pattern %j',
   (pattern) => {
     expect(patternProblem(pattern)).not.toBe('');
   },
 );
 
-it.each(['*', 'a', 'a/*', '{order-7}*', '%2e%2e', '..'])('%j is a pattern', (pattern) => {
+it.each(['*', 'a', 'a/*', '{order-7}*', '%2e%2e', '..'])('accepts the key pattern %j', (pattern) => {
   expect(patternProblem(pattern)).toBe('');
 });

@@ -1,4 +1,4 @@
-/** Tokens that somebody else has signed: what is taken, and every trick that is not. */
+/** Tests the verification of JWTs from external issuers, including known forgery techniques. */
 import { createHmac } from 'node:crypto';
 import { beforeAll, describe, expect, it } from '@jest/globals';
 import { SignedTokens, TokenRefused } from '../../../platform/access/signed-tokens.js';
@@ -18,7 +18,7 @@ beforeAll(async () => {
 const encoded = (value: object) => Buffer.from(JSON.stringify(value)).toString('base64url');
 const verified = (token: string) => tokens.verify(token, now);
 
-it('tells whose token it is, and for how long', async () => {
+it('returns the identity and expiry time of a valid token', async () => {
   const signed = await verified(await maker.token('shop/cart', { exp: seconds + 60 }));
   expect(signed).toMatchObject({
     issuer: maker.issuer,
@@ -30,14 +30,14 @@ it('tells whose token it is, and for how long', async () => {
   expect(new SignedTokens([]).isValid(signed)).toBe(false);
 });
 
-describe('is not taken', () => {
+describe('verification rejects', () => {
   const payload = () => ({
     ...{ iss: maker.issuer, sub: 'system:serviceaccount:shop:cart', aud: 'kvorum' },
     exp: seconds + 600,
   });
 
   it.each<[string, () => Promise<string> | string, string]>([
-    ['anything else', () => 'hello', 'no token of a kind'],
+    ['that is not a JWT', () => 'hello', 'no token of a kind'],
     ['without a signature', () => `${encoded({ alg: 'none' })}.${encoded(payload())}.`, 'algorithm'],
     [
       'signed with the public key as if it were a secret',
@@ -48,21 +48,21 @@ describe('is not taken', () => {
       },
       'algorithm',
     ],
-    ['for somebody else', () => maker.token('shop/cart', { aud: ['vault'] }), "audience 'kvorum'"],
-    ['for nobody in particular', () => maker.token('shop/cart', { aud: undefined }), "audience 'kvorum'"],
+    ['for another audience', () => maker.token('shop/cart', { aud: ['vault'] }), "audience 'kvorum'"],
+    ['without an audience', () => maker.token('shop/cart', { aud: undefined }), "audience 'kvorum'"],
     ['that has expired', () => maker.token('shop/cart', { exp: seconds - 11 }), 'expired'],
-    ['that never ends', () => maker.token('shop/cart', { exp: undefined }), 'expired'],
-    ['that begins later', () => maker.token('shop/cart', { nbf: seconds + 600 }), 'nbf'],
+    ['without an expiry time', () => maker.token('shop/cart', { exp: undefined }), 'expired'],
+    ['that is not valid yet', () => maker.token('shop/cart', { nbf: seconds + 600 }), 'nbf'],
     ['of another issuer', () => maker.token('shop/cart', { iss: 'https://else' }), 'who issued'],
-    ['with a key that nobody knows', () => maker.token('shop/cart', {}, { kid: 'k2' }), 'does not name'],
-    ['that names no key', () => maker.token('shop/cart', {}, { kid: undefined }), 'does not name'],
+    ['with an unknown key ID', () => maker.token('shop/cart', {}, { kid: 'k2' }), 'does not name'],
+    ['without a key ID', () => maker.token('shop/cart', {}, { kid: undefined }), 'does not name'],
     [
-      'by somebody who calls his key the same',
+      'signed by a different key with the same key ID',
       async () => (await TokenMaker.create()).token('shop/cart'),
       'signature',
     ],
     [
-      'with other claims than were signed',
+      'with modified claims',
       async () => {
         const [header, , signature] = (await maker.token('shop/cart')).split('.');
         const claims = { ...payload(), sub: 'system:serviceaccount:shop:admin' };
@@ -70,7 +70,11 @@ describe('is not taken', () => {
       },
       'signature',
     ],
-    ['of no ServiceAccount', () => maker.token('shop/cart', { sub: 'kube-admin' }), 'no ServiceAccount'],
+    [
+      'whose subject is not a ServiceAccount',
+      () => maker.token('shop/cart', { sub: 'kube-admin' }),
+      'no ServiceAccount',
+    ],
   ])('a token %s', async (_what, make, reason) => {
     await expect(verified(await make())).rejects.toThrow(reason);
   });
@@ -123,7 +127,7 @@ describe('a subject', () => {
     return isMeant({ serviceAccount: { namespace, name } }, { signed });
   };
 
-  it('is a ServiceAccount by both its names, or any', async () => {
+  it('matches a ServiceAccount by namespace and name, or by wildcard', async () => {
     const asked = [
       ...[meant('shop', 'cart'), meant('shop', '*'), meant('*', '*')],
       ...[meant('shop', 'car'), meant('shopping', 'cart'), meant('cart', 'shop')],
@@ -131,7 +135,7 @@ describe('a subject', () => {
     expect(await Promise.all(asked)).toEqual([true, true, true, false, false, false]);
   });
 
-  it('is nobody by an address that its issuer has not looked at', async () => {
+  it('does not match an email address that the issuer marks as unverified', async () => {
     const issuer = 'https://login.example';
     const login = await TokenMaker.create('k1', issuer);
     const issuers = new SignedTokens([{ ...login.known, isKubernetes: false }]);
@@ -144,7 +148,7 @@ describe('a subject', () => {
     expect(await Promise.all(said.map(isAnn))).toEqual([true, true, false, false]);
   });
 
-  it('is a claim of one issuer, for one audience', async () => {
+  it('matches an OIDC claim only for the specified issuer and audience', async () => {
     const issuer = 'https://login.example';
     const login = await TokenMaker.create('k1', issuer);
     const known = { ...login.known, isKubernetes: false, audiences: ['kvorum', 'other'] };

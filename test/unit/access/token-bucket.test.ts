@@ -1,8 +1,8 @@
-/** Limits: what comes in with time, and that nothing is saved up beyond a second. */
+/** Tests rate limits: tokens refill over time, and at most one second's worth accumulates. */
 import { expect, it } from '@jest/globals';
 import { Allowance } from '../../../node/api/access/token-bucket.js';
 
-it('lets each worker give its share, and waits for what was taken too much', () => {
+it('limits each worker to its share, and blocks until an overdraft is repaid', () => {
   let now = 0;
   const allowance = new Allowance(
     { requestsPerSecond: 8, bytesPerSecond: 4_000 },
@@ -19,7 +19,7 @@ it('lets each worker give its share, and waits for what was taken too much', () 
   now = 60_000;
   expect([ask(0), ask(0), ask(0)]).toEqual([true, true, false]);
   now += 1_000;
-  // Three seconds' worth in one.
+  // One request spends three seconds' worth of bytes.
   expect([ask(3_000), ask(0)]).toEqual([true, false]);
   expect(allowance.byteDelayMs).toBe(2_001);
   now += 1_900;
@@ -28,7 +28,7 @@ it('lets each worker give its share, and waits for what was taken too much', () 
   expect(ask(0)).toBe(true);
 });
 
-it('has no bound where none is given', () => {
+it('never throttles without a configured limit', () => {
   const allowance = new Allowance(
     { requestsPerSecond: Infinity, bytesPerSecond: Infinity },
     () => 3,
@@ -38,7 +38,7 @@ it('has no bound where none is given', () => {
   expect(allowance.isUsedUp).toBe(false);
 });
 
-it('gives less once there are more workers', () => {
+it('reduces the share of each worker when workers are added', () => {
   let [now, workers] = [0, 0];
   const limits = { requestsPerSecond: 8, bytesPerSecond: Infinity };
   const allowance = new Allowance(

@@ -14,7 +14,9 @@ import { breakRule, mendRules } from '../../../core/rules.js';
 
 afterEach(() => mendRules());
 
-/** Of a store with two partitions, each of which gets one entry at each instant. */
+/**
+ * Builds a backup at time `at` of a cluster with two partitions, each of which gains one entry per time unit.
+ */
 function backup(at: number, change: Partial<Manifest> = {}, life = 'shop/life'): StoredBackup {
   const partitions = [0, 1].map((partition) => ({ partition, epoch: 5, seq: at }));
   const about = { outcome: 'good', partitionCount: 2, highestEpoch: 9, mark: { wallMs: at } };
@@ -22,7 +24,10 @@ function backup(at: number, change: Partial<Manifest> = {}, life = 'shop/life'):
   return { folder: `${life}/backups/${at}`, manifest };
 }
 
-/** Marks at these instants; before the first of them something is missing. */
+/**
+ * Builds a contiguous log range with restore points at `instants`. Partition 0 lacks the entries up to
+ * `sinceSeq`.
+ */
 function stretch(sinceSeq: number, ...instants: number[]): LogStretch {
   const marks = instants.map((wallMs) => {
     return { name: `shop/life/log/marks/${wallMs}.json`, number: wallMs, wallMs };
@@ -37,8 +42,8 @@ const newestAfter = (base: StoredBackup, log: LogStretch[]) => lastBefore([base]
 const stretches = [stretch(30, 35, 40, 50), stretch(5, 10, 15, 20)];
 const backups = [backup(45), backup(33), backup(25), backup(12)];
 
-describe('what can be restored', () => {
-  it('is any instant between a backup and the last mark that it leads to, and those of other backups', () => {
+describe('the recovery window', () => {
+  it('spans from each backup to the last restore point that its log range reaches', () => {
     expect(restorableRanges(backups, stretches)).toEqual([
       { fromMs: 12, toMs: 20 },
       { fromMs: 25, toMs: 25 },
@@ -46,12 +51,12 @@ describe('what can be restored', () => {
     ]);
   });
 
-  it('is the last instant before a time, where that itself cannot be restored', () => {
+  it('provides the last restorable point before a time that is not restorable', () => {
     const before = (wallMs: number) => lastBefore(backups, stretches, wallMs)?.wallMs;
     expect([11, 17, 22, 30, 44, 99].map(before)).toEqual([undefined, 15, 20, 25, 40, 50]);
   });
 
-  it('is the newest backup before a time, and the log from there to the last mark before it', () => {
+  it('resolves a time to the latest backup and the latest restore point before it', () => {
     const at = (wallMs: number) => {
       const found = instantAt(backups, stretches, wallMs);
       return found === null ? null : [found.backup.manifest.mark?.wallMs, found.mark?.wallMs, found.wallMs];
@@ -70,7 +75,7 @@ describe('what can be restored', () => {
     expect([17, 20, 30, 35].map(at)).toEqual([15, 20, 20, 35]);
   });
 
-  it('goes on from the newest backup as far as the log leads', () => {
+  it('extends from the latest backup to the end of its log range', () => {
     const newest = newestAfter(backup(45), stretches);
     expect(newest).toMatchObject({ wallMs: 50, mark: { wallMs: 50 } });
     expect(newestAfter(backup(25), stretches)).toMatchObject({ wallMs: 25, mark: null });
@@ -85,7 +90,7 @@ describe('what can be restored', () => {
     ]);
   });
 
-  it('never goes over a gap, a loss that was accepted, or into another life', () => {
+  it('never spans a log gap, accepted data loss, or another cluster incarnation', () => {
     const others = [
       backup(25),
       backup(45, { highestEpoch: 7 }),
@@ -99,7 +104,7 @@ describe('what can be restored', () => {
   });
 });
 
-it('what is restored has one text, by which all workers find the same', () => {
+it('serializes a recovery target so that all workers resolve the same one', () => {
   const { folder } = backup(12);
   const name = 'shop/life/log/marks/15.json';
   const mark = { name, number: 15, wallMs: 15 };

@@ -51,7 +51,9 @@ export interface WrittenBackup {
   atMs: number;
   seq: number;
   isGood: boolean;
-  /** The name of a schedule; '' for a manual backup; null for an automatic one, which has no object. */
+  /**
+   * The name of a schedule, '' for a manual backup, or null for an automatic one, which has no KvorumBackup.
+   */
   owner: string | null;
   keepUntilMs: number;
   files: string[];
@@ -60,10 +62,10 @@ export interface WrittenBackup {
 export interface WrittenMark {
   atMs: number;
   seq: number;
-  /** The number of the first mark of its range, and the position after which the range is complete. */
+  /** Number of the first restore point of its log range. The range is complete after position `sinceSeq`. */
   first: number;
   sinceSeq: number;
-  /** The mark itself and the segments that it lists. */
+  /** The file of the restore point and the segments that it lists. */
   files: string[];
 }
 

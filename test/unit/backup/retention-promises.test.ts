@@ -1,4 +1,7 @@
-/** Retention over 400 simulated days, checked against an independent statement of its promises. */
+/**
+ * Runs retention over 400 simulated days and checks it against an independent specification of its
+ * guarantees.
+ */
 import { afterEach, expect, it } from '@jest/globals';
 import fc from 'fast-check';
 import type { Keep } from '../../../core/backup/retention.js';
@@ -54,7 +57,7 @@ const someSettings = fc
     return { schedules: all.map((schedule, at) => ({ ...schedule, name: `s${at}` })), windowDays };
   });
 
-/** Returns the newest backup of each of the latest periods that have one. `backups` is oldest first. */
+/** Returns the latest backup of each of the most recent periods that have one. `backups` is oldest first. */
 function promisedBy(keep: Keep, backups: readonly WrittenBackup[]): WrittenBackup[] {
   const prefix = (length: number) => (atMs: number) => new Date(atMs).toISOString().slice(0, length);
   const monday = (atMs: number) => prefix(10)(atMs - ((new Date(atMs).getUTCDay() + 6) % 7) * dayMs);
@@ -73,7 +76,7 @@ function promisedBy(keep: Keep, backups: readonly WrittenBackup[]): WrittenBacku
 }
 
 class Scenario extends ModelCluster {
-  /** The marks that were restorable when they were written. */
+  /** The restore points that were usable when they were written. */
   private readonly restorePoints: WrittenMark[] = [];
   /** The backups that no policy governs. */
   private readonly pinned = new Set<WrittenBackup>();
@@ -114,7 +117,10 @@ class Scenario extends ModelCluster {
     this.checkBounds(present, windowDays * dayMs);
   }
 
-  /** A good backup in the mark's range exists, and so do all log files from the last mark before it. */
+  /**
+   * Returns whether a successful backup exists in the restore point's log range, together with all log files
+   * from the last restore point before that backup.
+   */
   private isRestorable(mark: WrittenMark): boolean {
     const base = this.backups.findLast(
       (backup) => backup.isGood && mark.sinceSeq <= backup.seq && backup.seq <= mark.seq && this.has(backup),
@@ -196,11 +202,11 @@ const promisesHold = fc.asyncProperty(
   simulate,
 );
 
-it('never removes a promised recovery point, and keeps storage bounded', async () => {
+it('never removes a guaranteed recovery point, and keeps storage bounded', async () => {
   await fc.assert(promisesHold, { numRuns: 10, endOnFailure: true });
 }, 300_000);
 
-it('loses restore points without the rule that protects the base of the log', async () => {
+it('loses restore points when log-keeps-its-base is disabled', async () => {
   breakRule('log-keeps-its-base');
   const keep = { last: 1, hourly: 0, daily: 0, weekly: 0, monthly: 0, yearly: 0 };
   const schedules = [{ name: 's', everySteps: 2, keep, suspendedAt: Infinity, deletedAt: Infinity }];

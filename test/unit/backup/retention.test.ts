@@ -48,7 +48,7 @@ const newestGood = (backups: readonly KeptBackup[]) =>
   backups.filter(({ outcome }) => outcome === 'good').sort((a, b) => b.begunAtMs - a.begunAtMs)[0];
 
 describe('retention', () => {
-  it('keeps a week of days, then weeks and months', () => {
+  it('keeps daily, weekly and monthly backups according to the policy', () => {
     const all = Array.from({ length: 200 }, (_, day) => backup(day));
     const kept = left(all, parseKeep('daily=7,weekly=4,monthly=6')).map(({ id }) => id);
     expect(kept).toEqual(
@@ -56,7 +56,7 @@ describe('retention', () => {
     );
   });
 
-  it('never deletes the newest good one, however little is to be kept', () => {
+  it('never deletes the latest successful backup, regardless of the policy', () => {
     fc.assert(
       fc.property(someBackups, someKeep, (backups, keep) => {
         expect(newestGood(left(backups, keep))).toEqual(newestGood(backups));
@@ -66,7 +66,7 @@ describe('retention', () => {
     expect(left([backup(1)], keepNothingMore)).toEqual([]);
   });
 
-  it('counts good ones alone: partial ones push nothing out', () => {
+  it('counts only successful backups, so that partial ones displace none', () => {
     fc.assert(
       fc.property(someBackups, someKeep, (backups, keep) => {
         const good = backups.filter(({ outcome }) => outcome === 'good');
@@ -78,7 +78,7 @@ describe('retention', () => {
     expect(pushedOut.map(({ id }) => id)).not.toContain('day-1');
   });
 
-  it('has nothing more to delete when it has deleted', () => {
+  it('is idempotent', () => {
     fc.assert(
       fc.property(someBackups, someKeep, (backups, keep) => {
         const once = left(backups, keep);
@@ -87,12 +87,12 @@ describe('retention', () => {
     );
   });
 
-  it('keeps a partial one until there is a good one that is newer', () => {
+  it('keeps a partial backup until a newer successful one exists', () => {
     const kept = left([backup(1, 'partial'), backup(2), backup(3, 'partial')], keepNothingMore);
     expect(kept.map(({ id }) => id)).toEqual(['day-2', 'day-3']);
   });
 
-  it('of a time that is still to come stays, and pushes out none that is made now', () => {
+  it('keeps backups dated in the future without letting them displace current ones', () => {
     const ahead = [backup(1_000), backup(1_001)];
     const keep = { ...keepNothingMore, last: 1, daily: 1 };
     expect(left([backup(1), backup(2), ...ahead], keep)).toEqual([backup(2), ...ahead]);
@@ -100,12 +100,12 @@ describe('retention', () => {
     expect(left([backup(1), backup(2), ...ahead], keep)).toEqual([backup(1_001)]);
   });
 
-  it('keeps what somebody has asked for by date', () => {
+  it('keeps a backup until its explicit retention date', () => {
     const asked = backup(1, 'good', now + 1);
     expect(left([asked, backup(2, 'good', now - 1), backup(3)], keepNothingMore)).toEqual([asked, backup(3)]);
   });
 
-  it('leaves all that leads to any instant of the time for which the log is kept', () => {
+  it('keeps a base backup for the entire log retention period', () => {
     const someDays = fc.integer({ min: 1, max: 400 });
     const checkAll = () =>
       fc.assert(
@@ -116,7 +116,7 @@ describe('retention', () => {
           const fromMs = logNeededFromMs(stay, logMs, { endMs: now, ranges: [] });
           const isBase = ({ outcome, begunAtMs }: KeptBackup) =>
             outcome === 'good' && begunAtMs <= now - logMs;
-          // Any instant that could be reached from a backup before can be reached now.
+          // Every point in the window that was restorable before must still be restorable.
           if (!backups.some(isBase)) return;
           expect(stay.some((found) => isBase(found) && found.begunAtMs >= fromMs)).toBe(true);
         }),
@@ -133,7 +133,7 @@ describe('retention', () => {
     expect(logNeededFromMs([], 3 * dayMs, archive)).toBe(start + 7 * dayMs);
   });
 
-  it('keeps old log segments that a retained mark can list', () => {
+  it('keeps old log segments that a retained restore point can list', () => {
     const mark = (day: number) => {
       const changedAtMs = start + day * dayMs;
       return { name: logMarkName(day, new Date(changedAtMs).toISOString(), 'a'), changedAtMs };
@@ -155,7 +155,7 @@ describe('retention', () => {
     expect(planRetention(all, keepNothingMore, endMs, 7 * dayMs, { endMs, ranges })).toEqual(['day-2']);
   });
 
-  it('deletes files two days after their manifest, and those that never got one', () => {
+  it('deletes files two days after their manifest expired, or after upload if there was none', () => {
     const facts = { hasManifest: false, expiredAtMs: 100, newestAtMs: 50 };
     expect(areFilesOver(facts, 100 + filesStayMs - 1)).toBe(false);
     expect(areFilesOver(facts, 100 + filesStayMs)).toBe(true);
@@ -166,7 +166,7 @@ describe('retention', () => {
   });
 });
 
-it('periods are those of the calendar', () => {
+it('aligns retention periods with the calendar', () => {
   fc.assert(
     fc.property(fc.integer({ min: 0, max: 4e12 }), (time) => {
       const date = new Date(time);

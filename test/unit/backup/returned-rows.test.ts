@@ -1,4 +1,4 @@
-/** What becomes of the keys of a backup when clients write them anew. */
+/** Tests how the keys of a backup are converted to import rows for a restore into a running cluster. */
 import { afterEach, describe, expect, it } from '@jest/globals';
 import { keyText } from '../../../core/protocol/entry.js';
 import { deadlineKey, formatDeadline } from '../../../core/protocol/expiry.js';
@@ -40,8 +40,8 @@ function returned(partition: Partition, prefix: string, passedMs = 0) {
   return { rows: [...returnedRows(partition, wanted)], ended };
 }
 
-describe('keys on their way back', () => {
-  it('are those that begin so, with their types, and bytes that are no text', () => {
+describe('restored keys', () => {
+  it('are filtered by prefix, and keep their content types and binary values', () => {
     const partition = new Partition()
       .put(bytes('users/é'), bytes('Eve'), 'text/plain')
       .put(bytes('users/2'), Uint8Array.of(0xff))
@@ -53,7 +53,7 @@ describe('keys on their way back', () => {
     expect(returned(partition, '').rows).toHaveLength(3);
   });
 
-  it('keep the rest of a delay, but not a claim', () => {
+  it('keep the remainder of a delay, but not a job claim', () => {
     const partition = new Partition();
     const record = { at: logTime + 30_000, ttlMs: 60_000, version: { epoch: 7, seq: 3 } };
     for (const [key, owner] of [
@@ -67,7 +67,7 @@ describe('keys on their way back', () => {
     ]);
   });
 
-  it('end when they would have, and stay away if that is over', () => {
+  it('keep their expiry time, and are skipped if it has passed', () => {
     const partition = new Partition()
       .ending('session', { at: logTime + 30_000 })
       .ending('lock', { at: logTime + 5_000 });
@@ -77,18 +77,18 @@ describe('keys on their way back', () => {
     });
   });
 
-  it('would begin again, and for ever, if nobody looked at the time', () => {
+  it('are restored without a TTL after expiring when ended-stays-away is disabled', () => {
     breakRule('ended-stays-away');
     const partition = new Partition().ending('lock', { at: logTime + 5_000 });
     expect(returned(partition, '', 10_000).rows).toEqual([{ key: 'lock', value: 'x' }]);
   });
 
-  it('stay for good if what was to end was an earlier value', () => {
+  it('have no TTL if the expiry record belongs to an earlier version', () => {
     const partition = new Partition().ending('a', { version: { epoch: 7, seq: 2 } });
     expect(returned(partition, '', 10_000).rows).toEqual([{ key: 'a', value: 'x' }]);
   });
 
-  it('come after the keys that they end with', () => {
+  it('are ordered with owners before their dependent keys', () => {
     const partition = new Partition()
       .ending('{w7}:a', { owner: keyText(bytes('{w7}:é')) })
       .put(bytes('{w7}:é'), bytes('x'));

@@ -19,7 +19,7 @@ const found = {
 };
 const shape = { clusterId: 'test', partitionCount: 256, replicationFactor: 3 };
 
-/** Four workers that hold nothing, played by the test. */
+/** A restore into four empty workers whose responses are scripted by the test. */
 class Beginning {
   readonly scene = new Scene();
   readonly orders = new Map<string, RestoreRequest>();
@@ -45,7 +45,7 @@ class Beginning {
     return ring.step(this.now, wallNow);
   }
 
-  /** All answer the last question. */
+  /** Responds to the latest request on behalf of every worker. */
   answer(state: (id: string, request: RestoreRequest) => Partial<RestoreState>, ring = this.ring): void {
     for (const [id, request] of this.orders) {
       const { requestId } = request;
@@ -53,7 +53,10 @@ class Beginning {
     }
   }
 
-  /** As far as they were told to, each with another store. */
+  /**
+   * Reports that every worker has loaded its assigned partitions. Only the workers selected by `isWhole` also
+   * report the ID of their new local store.
+   */
   load(ring = this.ring, isWhole: (id: string) => boolean = () => true): void {
     this.answer((id, { order }) => {
       if (order === null) return {};
@@ -68,8 +71,8 @@ function waited(step: RestoreStep): string {
   return step.type === 'wait' ? step.awaited : 'nothing';
 }
 
-describe('a store that is made from a backup', () => {
-  it('gets a ring of the stores that were made, when all of them are whole', () => {
+describe('restoring a cluster from a backup', () => {
+  it('creates the ring from the restored local stores once all are complete', () => {
     const beginning = new Beginning();
     beginning.step();
     beginning.answer(() => ({}));
@@ -94,7 +97,7 @@ describe('a store that is made from a backup', () => {
     }
   });
 
-  it('goes on with what another controller has begun', () => {
+  it('continues a restore that another controller started', () => {
     const beginning = new Beginning();
     beginning.step();
     beginning.answer(() => ({}));
@@ -108,7 +111,7 @@ describe('a store that is made from a backup', () => {
     expect(beginning.orders.get('a')?.order).toEqual(before);
   });
 
-  it('begins anew where the order is days old: the lost store may have had its epoch since', () => {
+  it('restarts a restore that is days old, as the lost cluster may have used its epoch since', () => {
     const beginning = new Beginning();
     beginning.step();
     const made = { epoch: clockValue(wall - 2 * 86_400_000), partitions: [0], loaded: 1, storeId: '' };
@@ -117,7 +120,7 @@ describe('a store that is made from a backup', () => {
     expect(beginning.orders.get('a')?.order?.epoch).toBe(clockValue(wall) + 1_024);
   });
 
-  it('goes on with the newer order, if two controllers began at once', () => {
+  it('continues with the newer restore if two controllers started concurrently', () => {
     const beginning = new Beginning();
     const { ring } = beginning;
     const other = beginning.newController();
@@ -138,14 +141,14 @@ describe('a store that is made from a backup', () => {
     expect(made.epoch).toBeGreaterThan(clockValue(wall) + 1_024);
   });
 
-  it('waits for every worker to say that it holds nothing', () => {
+  it('waits for every worker to report that it is empty', () => {
     const beginning = new Beginning();
     beginning.scene.dead('c', 1);
     expect(waited(beginning.step())).toBe('c to say what they hold');
     expect(beginning.orders.size).toBe(0);
   });
 
-  it('tells why a worker cannot read the backup, and of a clock that is behind', () => {
+  it('reports a worker that cannot read the backup, and a clock that is behind', () => {
     const beginning = new Beginning();
     beginning.step();
     beginning.answer((id) => (id === 'b' ? { failed: 'There is no folder /backups.' } : {}));
@@ -154,7 +157,7 @@ describe('a store that is made from a backup', () => {
     expect(waited(beginning.step(undefined, wall - 3_600_000))).toMatch(/a clock that is right/);
   });
 
-  it('would name empty stores, without the rule', () => {
+  it('creates a ring of empty local stores when restored-before-ring is disabled', () => {
     breakRule('restored-before-ring');
     const beginning = new Beginning();
     beginning.step();

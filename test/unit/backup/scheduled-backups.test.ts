@@ -1,4 +1,4 @@
-/** Backups of a store on one machine, by its schedule. */
+/** Tests scheduled backups of a single-host cluster. */
 import { expect, it } from '@jest/globals';
 import type { BackupSummary } from '../../../core/backup/backup-message.js';
 import type { BackupPhase, BackupProgress } from '../../../core/backup/backup-run.js';
@@ -12,7 +12,7 @@ const startMs = Date.UTC(2026, 0, 1, 3, 0);
 const minuteMs = 60_000;
 const madeAt = (begunAtMs: number) => ({ outcome: 'good', begunAtMs }) as BackupSummary;
 
-it('makes one when it is due, deletes by it only after a good one, and tells when one is late', () => {
+it('starts backups when due, prunes only after a success, and reports an overdue backup', () => {
   const timers = new ManualTimers(startMs);
   const begunAt: number[] = [];
   const surveys: (Keep | null)[] = [];
@@ -54,10 +54,10 @@ it('makes one when it is due, deletes by it only after a good one, and tells whe
 });
 
 it.each([
-  ['the one of last night was missed', [madeAt(startMs - 2 * 86_400_000)], 1],
-  ['there is none yet', [], 1],
-  ['the newest is of the last time', [madeAt(startMs - 3_600_000)], 0],
-])('after a start one is made at once where %s', (_why, backups, expected) => {
+  ['the last scheduled backup was missed', [madeAt(startMs - 2 * 86_400_000)], 1],
+  ['there is no backup yet', [], 1],
+  ['the latest backup is up to date', [madeAt(startMs - 3_600_000)], 0],
+])('starts a catch-up backup at startup only if needed: %s', (_why, backups, expected) => {
   const timers = new ManualTimers(startMs);
   let begun = 0;
   const made = {

@@ -1,4 +1,4 @@
-/** What the workers' pods are given, and what they are not. */
+/** Tests the Kubernetes objects that the operator generates for a cluster, and the parsing of its spec. */
 import { describe, expect, it } from '@jest/globals';
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
@@ -40,8 +40,8 @@ function templateOf(spec: object): Template {
   return (body as { spec: { template: Template } }).spec.template;
 }
 
-describe('objects of a cluster', () => {
-  it('are called as people rely on, belong to the cluster, and are labelled', () => {
+describe('the generated objects of a cluster', () => {
+  it('have the documented names, labels and owner references', () => {
     const cluster = clusterOf({});
     const facts = {
       replicas: 4,
@@ -98,7 +98,7 @@ describe('objects of a cluster', () => {
     });
   });
 
-  it('keep to the restricted level of Pod Security', () => {
+  it('comply with the restricted Pod Security Standard', () => {
     const { spec } = templateOf({});
     expect(spec.automountServiceAccountToken).toBe(false);
     expect(spec.securityContext).toMatchObject({
@@ -112,9 +112,9 @@ describe('objects of a cluster', () => {
     });
   });
 
-  it('are spread over nodes and zones, also where no node names a zone', () => {
+  it('spread pods over nodes and zones, even if nodes have no zone label', () => {
     const { spec } = templateOf({});
-    // No second one: on a node that lacks the label of one, a scheduler ignores all of them.
+    // Only one constraint: the scheduler ignores all of them on a node that lacks the label of any one.
     expect(spec.topologySpreadConstraints).toMatchObject([
       { topologyKey: 'kubernetes.io/hostname', whenUnsatisfiable: 'ScheduleAnyway' },
     ]);
@@ -133,13 +133,13 @@ describe('objects of a cluster', () => {
     expect(templateOf({ pod: { affinity: own } }).spec.affinity).toEqual(own);
   });
 
-  it('start the worker as the image does by itself', () => {
+  it('start the worker with the default command of the image', () => {
     const dockerfile = readFileSync(path.resolve(import.meta.dirname, '../../../../Dockerfile'), 'utf8');
     const [, command = ''] = /^CMD (.*)$/m.exec(dockerfile) ?? [];
     expect(templateOf({}).spec.containers[0]?.command).toEqual(JSON.parse(command));
   });
 
-  it('give the worker settings that it takes', () => {
+  it('pass valid settings to the worker', () => {
     const rebalance = { maxConcurrentCopies: 5 };
     const allowedOrigins = ['https://app.example', 'http://[::1]:5173'];
     const heartbeat = { intervalMs: 300, timeoutMs: 1_200 };
@@ -168,7 +168,7 @@ describe('objects of a cluster', () => {
     });
   });
 
-  it('change the template only with what concerns the pods', () => {
+  it('change the pod template only for fields that affect the pods', () => {
     const before = JSON.stringify(templateOf({}));
     const same = [
       { workers: 9 },
@@ -184,13 +184,13 @@ describe('objects of a cluster', () => {
       { pod: { labels: { a: 'b' } } },
     ];
     for (const spec of different) expect(JSON.stringify(templateOf(spec))).not.toBe(before);
-    // What selectors are made of cannot be taken over.
+    // Selector labels cannot be overridden.
     const stolen = templateOf({ pod: { labels: { 'app.kubernetes.io/component': 'mine' } } });
     expect(stolen.metadata.labels['app.kubernetes.io/component']).toBe('worker');
   });
 });
 
-describe('specification of a cluster', () => {
+describe('the KvorumCluster spec', () => {
   it.each([
     ['10Gi', 10 * 2 ** 30],
     ['1.5Ti', 1.5 * 2 ** 40],
@@ -199,7 +199,7 @@ describe('specification of a cluster', () => {
     ['ten', null],
     ['-1Gi', null],
     ['', null],
-  ])('reads the quantity %s', (text, bytes) => expect(quantityOf(text)).toBe(bytes));
+  ])('parses the quantity %s', (text, bytes) => expect(quantityOf(text)).toBe(bytes));
 
   it.each<[object, RegExp]>([
     [{ workers: 2, replicationFactor: 3 }, /at least replicationFactor/],
@@ -207,11 +207,11 @@ describe('specification of a cluster', () => {
     [{ storage: { size: 'large' } }, /is no size/],
     [{ heartbeat: { intervalMs: 2_000 } }, /suspicionMs/],
     [{ replacementDelaySeconds: 1 }, /replacementDelayMs/],
-  ])('says what is wrong with %j', (spec, problem) => {
+  ])('reports a validation error for %j', (spec, problem) => {
     expect(clusterOf(spec).problems.join('\n')).toMatch(problem);
   });
 
-  it('needs an image from somewhere', () => {
+  it('requires an image, either in the spec or as a default', () => {
     expect(parseKvorumCluster({ spec: {} } as object, null).problems.join()).toMatch(/image must be given/);
     expect(parseKvorumCluster({ spec: {} } as object, 'kvorum:1').spec.image).toBe('kvorum:1');
   });
@@ -223,7 +223,7 @@ describe('specification of a cluster', () => {
     [],
     { spec: null },
     { spec: { storage: 7, workers: 'four', pod: { labels: [1] } } },
-  ])('takes %j without failing', (object) => {
+  ])('parses %j without throwing', (object) => {
     expect(() => parseKvorumCluster((object ?? {}) as object, null)).not.toThrow();
   });
 });

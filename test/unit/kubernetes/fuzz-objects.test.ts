@@ -1,4 +1,7 @@
-/** Every JSON type in every field of the objects that users can edit, through the parsers and planners. */
+/**
+ * Fuzzes the parsers and planners by putting every JSON type in every field of the objects that users can
+ * edit.
+ */
 import { expect, it, jest } from '@jest/globals';
 import { RingJsonError } from '../../../core/ring/ring-json.js';
 import { ringNotesOf } from '../../../core/ring/ring-notes.js';
@@ -27,7 +30,7 @@ const metadata = { name: 'kv', namespace: 'default', uid: 'uid-kv', generation: 
 const objectOf = (text: string): ApiObject => ({ ...(JSON.parse(text) as object), metadata });
 const base = observed({ workers: [{}, {}, {}] });
 
-it('plans for any KvorumCluster without weakening its modes', async () => {
+it('plans for any KvorumCluster without weakening its auth and TLS modes', async () => {
   const example = exampleOf('kvorumclusters');
   expect(parseKvorumCluster({ ...example, metadata }, null).problems).toEqual([]);
   const previous = updateRecord(emptyRecord, objectOf(JSON.stringify(example)), 1);
@@ -67,7 +70,7 @@ it.each([
   expect(await failedMutations(exampleOf(resource), check)).toEqual([]);
 });
 
-it('reads any spec record without weakening its modes', async () => {
+it('reads any spec record without weakening its auth mode', async () => {
   const record = {
     ...emptyRecord,
     uid: 'uid-kv',
@@ -98,7 +101,7 @@ it('accepts a ring or rejects it with a reason', async () => {
   expect(failures).toEqual([]);
 });
 
-it('returns ring notes that can be written back, or none', async () => {
+it('returns ring metadata that can be written back, or none', async () => {
   const stores = [{ id: 'a', storeId: 'b', bootCount: 1, runId: 'c', position: 1 }];
   const notes = {
     life: 'a',

@@ -1,4 +1,4 @@
-/** Observations for the planner, built from little. */
+/** Builds planner input (`Observation`) from a compact description. */
 import { noPartitions } from '../../../core/control/status/cluster-status.js';
 import type { ClusterStatus, WorkerStatus } from '../../../core/control/status/cluster-status.js';
 import type { BackupSnapshot } from '../../../core/snapshot/cluster-snapshot.js';
@@ -18,7 +18,7 @@ export const wallMs = Date.parse('2026-01-01T01:00:00Z');
 export interface WorkerSketch {
   state?: WorkerStatus['state'];
   primaries?: number;
-  /** In the ring. */
+  /** Whether the ring assigns replicas to this worker. */
   holds?: boolean;
   pod?: 'ready' | 'unready' | 'withdrawn' | 'terminating' | 'none' | 'broken';
   outdated?: boolean;
@@ -29,13 +29,13 @@ export interface WorkerSketch {
 export interface Sketch {
   spec?: object;
   workers: WorkerSketch[];
-  /** Of the StatefulSet; null for none. */
+  /** Replica count of the StatefulSet, or null if there is no StatefulSet. */
   replicas?: number | null;
   mark?: string;
   underReplicated?: number;
-  /** Copies of each partition, where they are fewer than three. */
+  /** Replication factor, if it is below three. */
   copies?: number;
-  /** Of those. */
+  /** How many of the under-replicated partitions are settling after a planned change. */
   settling?: number;
   settled?: boolean;
   noRing?: boolean;
@@ -162,7 +162,7 @@ function statusOf({ state = 'ready', primaries = 1 }: WorkerSketch, ordinal: num
   };
 }
 
-/** One partition for each worker that holds something. */
+/** Builds a ring with one partition for each worker that has replicas. */
 function ringOfHolders(workers: readonly WorkerSketch[], replicationFactor = 3): RingRecord {
   const ids = workers.flatMap(({ holds = true }, ordinal) => (holds ? [`kv-worker-${ordinal}`] : []));
   return {

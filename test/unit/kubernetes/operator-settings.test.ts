@@ -1,7 +1,7 @@
 import { expect, it } from '@jest/globals';
 import { kubernetesSettings, leaseProblems } from '../../../operator/kubernetes/settings.js';
 
-it('refuses a Lease that runs out before it can be renewed: no operator would stay the active one', () => {
+it('rejects a Lease duration that would expire before it can be renewed', () => {
   const { leaseDurationMs, leaseRetryMs } = kubernetesSettings;
   const usual = { leaseDurationMs: leaseDurationMs.defaultValue, leaseRetryMs: leaseRetryMs.defaultValue };
   expect(leaseProblems(usual)).toEqual([]);

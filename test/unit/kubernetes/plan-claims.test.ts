@@ -1,4 +1,4 @@
-/** Volumes with backups: by which pod they are handed out, and until when. */
+/** Tests which pod serves a backup PVC, and for how long. */
 import { describe, expect, it } from '@jest/globals';
 import type { StatefulSet } from '../../../operator/kubernetes/api/api-objects.js';
 import { planClaims } from '../../../operator/kubernetes/plans/plan-claims.js';
@@ -8,7 +8,7 @@ import type { Sketch } from './observed.js';
 const workers = [{}, {}, {}, {}];
 const claimed = (name: string) => ({ target: { claim: { name } } });
 
-/** By name: the claim, and how many pods have it. */
+/** Returns the PVC name and replica count of each planned server StatefulSet, by StatefulSet name. */
 function served(sketch: Partial<Sketch>, change: object = {}): Record<string, string> {
   const objects = planClaims({ ...observed({ workers, ...sketch }), ...change });
   const found: Record<string, string> = {};
@@ -25,29 +25,29 @@ function serverOf(name: string, claimName: string): StatefulSet {
   return { metadata: { name }, spec: { replicas: 1, template: { spec: { volumes } } } };
 }
 
-describe('a volume with backups', () => {
-  it('is handed out by one pod while the cluster names it', () => {
+describe('a backup PVC', () => {
+  it('is served by one pod while the spec references it', () => {
     expect(served({})).toEqual({});
     expect(served({ spec: { backup: claimed('nightly') } })).toEqual({ 'kv-backups': 'nightly 1' });
     const left = [serverOf('kv-backups', 'nightly')];
     expect(served({ claimServers: left })).toEqual({ 'kv-backups': 'nightly 0' });
   });
 
-  it('that a store is made from is handed out until there is one', () => {
+  it('that is a restore source is served until the cluster has a ring', () => {
     const sketch = { spec: { restore: claimed('old') }, noRing: true };
     expect(served(sketch)).toEqual({ 'kv-restored': 'old 1' });
     const claimServers = [serverOf('kv-restored', 'old')];
     expect(served({ spec: sketch.spec, claimServers })).toEqual({ 'kv-restored': 'old 0' });
-    // An operator that has just begun does not know.
+    // A newly started operator does not know yet whether a ring exists.
     expect(served({ ...sketch, claimServers }, { controller: null })).toEqual({});
   });
 
-  it('has one pod where backups go to the volume that the store is made from', () => {
+  it('has a single pod if it is both the restore source and the backup target', () => {
     const spec = { restore: claimed('all'), backup: claimed('all') };
     expect(served({ spec, noRing: true })).toEqual({ 'kv-backups': 'all 1' });
   });
 
-  it('is reached by a Service of the pod’s name, and by nobody else’s pods', () => {
+  it('is exposed by a Service of the same name that selects only its pod', () => {
     const [service, set] = planClaims(observed({ workers, spec: { backup: claimed('nightly') } }));
     expect(service).toMatchObject({ resource: 'services', name: 'kv-backups' });
     const { selector } = (service?.body as { spec: { selector: object } }).spec;

@@ -1,4 +1,7 @@
-/** How many workers, who they are and where, which volumes grow, which are given up. */
+/**
+ * Tests cluster planning: the worker count, worker addresses and zones, volume expansion and deletion, and
+ * the disruption budget.
+ */
 import { describe, expect, it } from '@jest/globals';
 import type { VolumeClaim } from '../../../operator/kubernetes/api/api-objects.js';
 import { largerThanAsked } from '../../../operator/kubernetes/plans/plan-volumes.js';
@@ -24,31 +27,31 @@ const replicasOf = (sketch: Sketch) => {
   return 'replicas' in spec ? spec.replicas : undefined;
 };
 
-describe('scale', () => {
-  it('begins with what is asked for', () => {
+describe('scaling', () => {
+  it('starts with the worker count in the spec', () => {
     expect(replicasOf({ spec: { workers: 5 }, workers: [], replicas: null, noRing: true })).toBe(5);
   });
 
-  it('brings everyone back who has a volume, while nobody knows who holds what', () => {
+  it('recreates every worker that has a volume while the ring is unknown', () => {
     const claims = [claim(0), claim(5), { metadata: { name: 'data-other-worker-9' } }];
     expect(replicasOf({ spec: { workers: 4 }, workers: [], replicas: null, noRing: true, claims })).toBe(6);
   });
 
-  it('does not shrink while nobody knows who holds what', () => {
+  it('does not scale down while the ring is unknown', () => {
     const workers = [{}, {}, {}, {}, {}, {}];
     expect(replicasOf({ spec: { workers: 4 }, workers, noRing: true })).toBe(6);
   });
 
-  it('keeps whoever holds something, and asks them to give it up', () => {
+  it('keeps workers that have replicas and marks them for removal', () => {
     const sketch = { spec: { workers: 3 }, workers: [{}, {}, {}, { holds: false }, {}, { holds: false }] };
     expect(replicasOf(sketch)).toBe(5);
     const { scale, expected } = planCluster(observed(sketch));
     expect(scale.shrinks).toBe(true);
-    // The last one holds nothing, yet nothing is to be given to it while it is there.
+    // The last worker has no replicas, but must not be assigned any while it still exists.
     expect(expected.map(({ wish }) => wish)).toEqual(['stay', 'stay', 'stay', 'remove', 'remove', 'remove']);
   });
 
-  it('keeps those that end known to the others, who can be reached through them until they have', () => {
+  it('keeps terminating workers as ring members, because they may still relay messages', () => {
     const workers: Sketch['workers'] = [{}, {}, {}, { holds: false, pod: 'terminating' }];
     const { expected, scale, view } = planCluster(observed({ spec: { workers: 3 }, workers, replicas: 3 }));
     expect(expected.map(({ wish }) => wish)).toEqual(['stay', 'stay', 'stay', 'remove']);
@@ -56,17 +59,17 @@ describe('scale', () => {
     expect(view.workers).toHaveLength(3);
   });
 
-  it('brings back a worker that still holds something and was removed by somebody else', () => {
+  it('recreates a worker that still has replicas after an external scale-down', () => {
     expect(replicasOf({ spec: { workers: 3 }, workers: [{}, {}, {}, { pod: 'none' }], replicas: 3 })).toBe(4);
   });
 
-  it('never asks for fewer than the partitions need', () => {
+  it('never scales below the replication factor', () => {
     const plan = (spec: object) => planCluster(observed({ spec, workers: [{}, {}, {}] }));
     expect(plan({ workers: 2 }).scale).toMatchObject({ wanted: 3, replicas: 3, leaving: [] });
     expect(plan({ workers: 2, replicationFactor: 3 }).statefulSet).toBeNull();
   });
 
-  it('leaves the template of the volumes as it was made', () => {
+  it('leaves the volume claim template unchanged', () => {
     const observation = observed({ spec: { storage: { size: '20Gi' } }, workers: [{}, {}, {}] });
     const template = { spec: { resources: { requests: { storage: '10Gi' } }, storageClassName: 'fast' } };
     const spec = { ...observation.statefulSet?.spec, volumeClaimTemplates: [template] };
@@ -79,7 +82,7 @@ describe('scale', () => {
 });
 
 describe('workers', () => {
-  it('are where their pods are, or where they were', () => {
+  it('use the pod IP, else the last known address, else the DNS name', () => {
     const { expected } = planCluster(
       observed({
         workers: [{ pod: 'none' }, { ip: '10.0.0.2' }, { pod: 'none' }, { pod: 'unready', ip: '10.0.0.4' }],
@@ -95,7 +98,7 @@ describe('workers', () => {
     expect(expected[1]).toMatchObject({ id: 'kv-worker-1', peerPort: 7_400, clientPort: 8_080 });
   });
 
-  it('are in their zones where there are enough of them, else each node is one', () => {
+  it('use node zones if there are enough of them, and otherwise one zone per node', () => {
     const workers = [{ node: 'n1' }, { node: 'n2' }, { node: 'n3' }, { pod: 'none' as const }];
     const zones = (labels: Record<string, string>) =>
       planCluster(observed({ workers, zones: labels })).expected.map(({ zone }) => zone);
@@ -106,7 +109,7 @@ describe('workers', () => {
 });
 
 describe('volumes', () => {
-  it('grow to what is asked for, once they are there', () => {
+  it('are expanded to the requested size once they are bound', () => {
     const claims = [claim(0), claim(1, { size: '20Gi' }), claim(2, { phase: 'Pending' })];
     const { growth } = planCluster(
       observed({ spec: { storage: { size: '20Gi' } }, workers: [{}, {}, {}], claims }),
@@ -114,7 +117,7 @@ describe('volumes', () => {
     expect(growth).toEqual([{ claim: 'data-kv-worker-0', from: '10Gi', to: '20Gi' }]);
   });
 
-  it('never shrink, which is said; what was asked for and refused can be taken back', () => {
+  it('are never shrunk, and are reported when they exceed the requested size', () => {
     const claims = [claim(0), claim(1, { size: '20Gi' })];
     const told = (size: string) =>
       largerThanAsked(observed({ spec: { storage: { size } }, workers: [{}, {}], claims }));
@@ -125,18 +128,18 @@ describe('volumes', () => {
 
   it.each<{ name: string; change: Partial<Sketch>; given: boolean }>([
     { name: 'its node is gone', change: {}, given: true },
-    { name: 'its node is there', change: { zones: { gone: '', n2: '' } }, given: false },
-    { name: 'nobody knows which nodes there are', change: { zones: undefined }, given: false },
+    { name: 'its node exists', change: { zones: { gone: '', n2: '' } }, given: false },
+    { name: 'the list of nodes is unknown', change: { zones: undefined }, given: false },
     {
       name: 'its pod is on a node',
       change: { workers: [{ pod: 'unready', state: 'lost', node: 'n2' }, {}, {}] },
       given: false,
     },
-    { name: 'its worker speaks', change: { workers: [{ pod: 'unready' }, {}, {}] }, given: false },
-    { name: 'the controller has not heard from all', change: { settled: false }, given: false },
+    { name: 'its worker sends heartbeats', change: { workers: [{ pod: 'unready' }, {}, {}] }, given: false },
+    { name: 'the controller is still waiting for heartbeats', change: { settled: false }, given: false },
     { name: 'there is no ring', change: { noRing: true }, given: false },
-    { name: 'all is paused', change: { spec: { paused: true } }, given: false },
-  ])('are given up or not: $name', ({ change, given }) => {
+    { name: 'the cluster is paused', change: { spec: { paused: true } }, given: false },
+  ])('are deleted only if their node is certainly gone: $name', ({ change, given }) => {
     const claims = [claim(0, { node: 'gone' }), claim(1, { node: 'n2' })];
     const workers: Sketch['workers'] = [{ pod: 'unready', state: 'lost' }, { node: 'n2' }, { node: 'n2' }];
     const { lostVolumes } = planCluster(observed({ workers, claims, zones: { n2: '' }, ...change }));
@@ -144,7 +147,7 @@ describe('volumes', () => {
   });
 });
 
-describe('evictions', () => {
+describe('the disruption budget', () => {
   const allowed = (sketch: Sketch) =>
     planCluster(observed(sketch)).supportingObjects.flatMap(({ resource, body }) => {
       const spec: object = body.spec ?? {};
@@ -153,13 +156,25 @@ describe('evictions', () => {
   const workers = [{}, {}, {}];
 
   it.each<{ name: string; sketch: Sketch; budget: number[] }>([
-    { name: 'one where all is well', sketch: { workers }, budget: [1] },
-    { name: 'none while a partition lacks a copy', sketch: { workers, underReplicated: 1 }, budget: [0] },
-    { name: 'one right after a move', sketch: { workers, underReplicated: 1, settling: 1 }, budget: [1] },
-    { name: 'as before while nobody knows', sketch: { workers, settled: false }, budget: [] },
-    { name: 'one before there is anything', sketch: { workers, replicas: null, noRing: true }, budget: [1] },
+    { name: 'allows one eviction in a healthy cluster', sketch: { workers }, budget: [1] },
     {
-      name: 'as many while all else is paused',
+      name: 'allows no eviction while a partition is under-replicated',
+      sketch: { workers, underReplicated: 1 },
+      budget: [0],
+    },
+    {
+      name: 'allows one eviction right after a planned move',
+      sketch: { workers, underReplicated: 1, settling: 1 },
+      budget: [1],
+    },
+    { name: 'is left unchanged while the state is unknown', sketch: { workers, settled: false }, budget: [] },
+    {
+      name: 'allows one eviction before the cluster is created',
+      sketch: { workers, replicas: null, noRing: true },
+      budget: [1],
+    },
+    {
+      name: 'is still updated while the cluster is paused',
       sketch: { workers, spec: { paused: true }, underReplicated: 1 },
       budget: [0],
     },

@@ -19,8 +19,8 @@ function templateOf(sketch: Sketch): Template {
   return (statefulSet?.body as { spec: { template: Template } }).spec.template;
 }
 
-describe('a backup that a KvorumCluster names', () => {
-  it('is told to the workers as they read it', () => {
+describe('the restore source of a KvorumCluster', () => {
+  it('is passed to the workers in a format that they can parse', () => {
     const { restore } = clusterOf({ restore: fromBucket }).spec;
     const place = { s3: { ...s3, region: '', endpoint: '' } };
     expect(parseWanted(restore?.wanted ?? '')).toEqual({ target: place, store: 'shop/kv', backup: '' });
@@ -29,11 +29,11 @@ describe('a backup that a KvorumCluster names', () => {
     expect(parseWanted(claim?.wanted ?? '')?.target).toEqual({ claim: handedOut });
   });
 
-  it.each([undefined, {}, { target: {} }, { target: { s3: {} } }, 'text'])('is none: %j', (restore) => {
+  it.each([undefined, {}, { target: {} }, { target: { s3: {} } }, 'text'])('is null for %j', (restore) => {
     expect(clusterOf({ restore }).spec.restore).toBeNull();
   });
 
-  it('is within reach of the pods until there is a store', () => {
+  it('has its secrets mounted in the pods only until the cluster has a ring', () => {
     const before = { spec: { restore: fromBucket }, workers: [], replicas: null, noRing: true };
     const credentials = expect.objectContaining({ secret: { secretName: 'kv-backup', optional: true } });
     expect(templateOf(before).spec.volumes).toContainEqual(credentials);
@@ -45,7 +45,7 @@ describe('a backup that a KvorumCluster names', () => {
     expect(after).toEqual(templateOf({ spec: {}, workers: [{}, {}, {}, {}] }));
   });
 
-  it('changes no pod while nobody knows whether there is a store', () => {
+  it('changes no pod while it is unknown whether a ring exists', () => {
     const observation = observed({ spec: { restore: fromBucket }, workers: [{}, {}, {}, {}], noRing: true });
     expect(planRestore(observation)).not.toBeNull();
     expect(planRestore({ ...observation, controller: null })).toBeNull();

@@ -1,4 +1,4 @@
-/** Whose turn it is to be restarted, as a table. */
+/** Table-driven tests of which worker a rolling update restarts next. */
 import { describe, expect, it } from '@jest/globals';
 import { planCluster } from '../../../operator/kubernetes/plans/plan-cluster.js';
 import { observed } from './observed.js';
@@ -6,50 +6,54 @@ import type { Sketch } from './observed.js';
 
 const old = { outdated: true };
 const rows: { name: string; sketch: Sketch; steps: string[]; awaited?: RegExp; stuck?: boolean }[] = [
-  { name: 'all up to date', sketch: { workers: [{}, {}, {}, {}] }, steps: [] },
+  { name: 'does nothing when all pods are up to date', sketch: { workers: [{}, {}, {}, {}] }, steps: [] },
   {
-    name: 'fewest primaries first',
+    name: 'starts with the worker that has the fewest primaries',
     sketch: { workers: [{ ...old, primaries: 3 }, { ...old, primaries: 1 }, old, { ...old, primaries: 0 }] },
     steps: ['mark kv-worker-3'],
   },
   {
-    name: 'none while a partition lacks a replica',
+    name: 'waits while a partition is under-replicated',
     sketch: { workers: [old, old, old, old], underReplicated: 1 },
     steps: [],
     awaited: /fully replicated/,
   },
   {
-    name: 'none while another worker is lost',
+    name: 'waits while another worker is dead',
     sketch: { workers: [old, old, { state: 'lost' }, old] },
     steps: [],
     awaited: /kv-worker-2, which is lost/,
   },
   {
-    name: 'none while another pod is not ready',
+    name: 'waits while another pod is not ready',
     sketch: { workers: [old, old, { pod: 'unready' }, old] },
     steps: [],
     awaited: /kv-worker-2 to become ready/,
   },
   {
-    name: 'none while a pod is missing',
+    name: 'waits while a pod is missing',
     sketch: { workers: [old, { pod: 'none' }, {}, old] },
     steps: [],
     awaited: /a pod of kv-worker-1/,
   },
   {
-    name: 'none while a worker is drained',
+    name: 'waits while a worker is draining',
     sketch: { spec: { workers: 4 }, workers: [old, old, old, old, { state: 'draining' }] },
     steps: [],
     awaited: /kv-worker-4 to be drained/,
   },
   {
-    name: 'none before the controller has heard from all',
+    name: 'waits until the controller has received heartbeats from all workers',
     sketch: { workers: [old, old, old, old], settled: false },
     steps: [],
   },
-  { name: 'none while paused', sketch: { spec: { paused: true }, workers: [old, old, old, old] }, steps: [] },
   {
-    name: 'the marked one waits until it leads nothing',
+    name: 'does nothing while paused',
+    sketch: { spec: { paused: true }, workers: [old, old, old, old] },
+    steps: [],
+  },
+  {
+    name: 'waits for the marked worker to hand over its primaries',
     sketch: {
       workers: [{ ...old, primaries: 2, state: 'leaving' }, old, old, old],
       mark: 'kv-worker-0/pod-0',
@@ -58,7 +62,7 @@ const rows: { name: string; sketch: Sketch; steps: string[]; awaited?: RegExp; s
     awaited: /kv-worker-0 to hand over 2 primaries/,
   },
   {
-    name: 'the marked one goes when it leads nothing',
+    name: 'deletes the marked pod once it has no primaries',
     sketch: {
       workers: [{ ...old, primaries: 0, state: 'leaving' }, old, old, old],
       mark: 'kv-worker-0/pod-0',
@@ -66,7 +70,7 @@ const rows: { name: string; sketch: Sketch; steps: string[]; awaited?: RegExp; s
     steps: ['delete kv-worker-0 pod-0 100'],
   },
   {
-    name: 'the marked one stays while another worker is away',
+    name: 'keeps the marked pod while another worker is unresponsive',
     sketch: {
       workers: [{ ...old, primaries: 0, state: 'leaving' }, { state: 'suspected' }, old, old],
       mark: 'kv-worker-0/pod-0',
@@ -75,7 +79,7 @@ const rows: { name: string; sketch: Sketch; steps: string[]; awaited?: RegExp; s
     awaited: /kv-worker-1, which is suspected/,
   },
   {
-    name: 'the marked one stays while a partition lacks a replica',
+    name: 'keeps the marked pod while a partition is under-replicated',
     sketch: {
       workers: [{ ...old, primaries: 0, state: 'leaving' }, {}, old, old],
       mark: 'kv-worker-0/pod-0',
@@ -85,34 +89,34 @@ const rows: { name: string; sketch: Sketch; steps: string[]; awaited?: RegExp; s
     awaited: /fully replicated/,
   },
   {
-    name: 'the mark stays until the new pod is level',
+    name: 'keeps the restart annotation until the new pod is in sync',
     sketch: { workers: [{ state: 'ready' }, old, old, old], mark: 'kv-worker-0/before', underReplicated: 1 },
     steps: [],
   },
   {
-    name: 'the mark goes when all is well again',
+    name: 'removes the restart annotation once the cluster is healthy',
     sketch: { workers: [{}, old, old, old], mark: 'kv-worker-0/before' },
     steps: ['unmark kv-worker-0'],
   },
   {
-    name: 'the mark goes when the settings went back',
+    name: 'removes the restart annotation when the spec is reverted',
     sketch: { workers: [{}, {}, {}, {}], mark: 'kv-worker-0/pod-0' },
     steps: ['unmark kv-worker-0'],
   },
   {
-    name: 'the mark of a worker that is no more goes',
+    name: 'removes the restart annotation of a worker that no longer exists',
     sketch: { workers: [{}, {}, {}], mark: 'kv-worker-5/pod-5' },
     steps: ['unmark kv-worker-5'],
   },
   {
-    name: 'a new pod that does not work stops it',
+    name: 'stalls when a new pod is broken',
     sketch: { workers: [{ pod: 'broken', state: 'lost' }, old, old, old], mark: 'kv-worker-0/before' },
     steps: [],
     awaited: /kv-worker-0 does not work with the new settings: CrashLoopBackOff: back-off/,
     stuck: true,
   },
   {
-    name: 'one that does not work and is outdated goes at once',
+    name: 'immediately deletes an outdated pod that is broken',
     sketch: {
       workers: [{ ...old, pod: 'broken', state: 'lost' }, old, old, old],
       mark: 'kv-worker-0/before',
@@ -120,7 +124,7 @@ const rows: { name: string; sketch: Sketch; steps: string[]; awaited?: RegExp; s
     steps: ['delete kv-worker-0 pod-0 100'],
   },
   {
-    name: 'several that never worked go at once',
+    name: 'immediately deletes all outdated pods that never started',
     sketch: {
       noRing: true,
       workers: [1, 2, 3].map(() => ({
@@ -133,7 +137,7 @@ const rows: { name: string; sketch: Sketch; steps: string[]; awaited?: RegExp; s
     steps: ['delete kv-worker-0 pod-0 100', 'delete kv-worker-1 pod-1 101', 'delete kv-worker-2 pod-2 102'],
   },
   {
-    name: 'one that is not ready though its worker lives takes its turn first',
+    name: 'first restarts a pod that is not ready although its worker is alive',
     sketch: { workers: [{ ...old, pod: 'unready', primaries: 4 }, old, old, old] },
     steps: ['mark kv-worker-0'],
   },
@@ -151,7 +155,7 @@ describe('rollout', () => {
     expect(rollout.stuck).toBe(stuck);
   });
 
-  it('asks the marked worker to hand over, and nobody else', () => {
+  it('asks only the marked worker to hand over its primaries', () => {
     const { expected } = planCluster(observed({ workers: [old, old, old, old], mark: 'kv-worker-2/pod-2' }));
     expect(expected.map(({ wish }) => wish)).toEqual(['stay', 'stay', 'restart', 'stay']);
   });

@@ -1,4 +1,7 @@
-/** What users are told of replication while replicas move, and what the rollout goes by. */
+/**
+ * Tests the KvorumCluster status, in particular while replicas move, and the state that the rollout relies
+ * on.
+ */
 import { describe, expect, it } from '@jest/globals';
 import { failureText, permanentFailure } from '../../../core/backup/restore-message.js';
 import { planCluster } from '../../../operator/kubernetes/plans/plan-cluster.js';
@@ -22,7 +25,7 @@ function told(sketch: Partial<Sketch>) {
 }
 
 describe('the status', () => {
-  it('is not disturbed by planned changes that were made just now', () => {
+  it('is not degraded by partitions that are settling after a planned change', () => {
     expect(told({ underReplicated: 3, settling: 3 })).toMatchObject({
       phase: 'Running',
       replicated: '8/8',
@@ -42,7 +45,7 @@ describe('the status', () => {
     });
   });
 
-  it('tells of a replica that is missing besides them', () => {
+  it('reports an under-replicated partition that is not settling', () => {
     expect(told({ underReplicated: 3, settling: 2 })).toMatchObject({
       phase: 'Repairing',
       replicated: '7/8',
@@ -81,7 +84,7 @@ describe('BackupHealthy', () => {
     });
   });
 
-  it('is a condition of its own, which makes nothing else look bad', () => {
+  it('is a separate condition that does not affect Degraded', () => {
     const late = { lastGoodMs: 0, lastGoodBytes: 0, restorable: null, text: 'It is late' };
     const observation = observed({
       workers: [ready, ready, ready, ready],
@@ -100,11 +103,11 @@ describe('BackupHealthy', () => {
   });
 });
 
-describe('fewer copies than three', () => {
+describe('a replication factor below three', () => {
   it.each([
     [1, 'each is kept by 1 worker only'],
     [2, 'each is kept by 2 workers only'],
-  ])('are told where %i was asked for', (copies, expected) => {
+  ])('is reported when it is set to %i', (copies, expected) => {
     const { message, degraded, ...status } = told({ copies });
     expect(status).toMatchObject({ phase: 'Running', replicated: '8/8', full: 'True', bad: 'True' });
     expect(message).toBe(`All 8 partitions are served, but ${expected}`);
@@ -112,26 +115,26 @@ describe('fewer copies than three', () => {
   });
 });
 
-describe('a worker that is wanted again', () => {
+describe('a worker that is added back after a scale-down', () => {
   const gone = { state: 'lost', holds: false } as const;
   const withLast = (last: WorkerSketch) => told({ workers: [ready, ready, ready, ready, last] });
 
-  it('is a matter of scaling, as long as its new pod may still come up', () => {
+  it('is reported as scaling up while its new pod may still start', () => {
     expect(withLast({ ...gone, pod: 'unready' })).toMatchObject({ phase: 'Scaling up', bad: 'False' });
   });
 
   it.each<[string, WorkerSketch]>([
     ['its pod is broken', { ...gone, pod: 'broken' }],
-    ['its pod ends', { ...gone, pod: 'terminating' }],
+    ['its pod is terminating', { ...gone, pod: 'terminating' }],
     ['it has no pod', { ...gone, pod: 'none' }],
-    ['it has a share of the ring', { state: 'lost', pod: 'unready' }],
-  ])('is missing where %s', (_why, last) => {
+    ['it has replicas in the ring', { state: 'lost', pod: 'unready' }],
+  ])('is reported as degraded when %s', (_why, last) => {
     expect(withLast(last)).toMatchObject({ phase: 'Degraded', bad: 'True' });
   });
 });
 
 describe('the rollout', () => {
-  it('takes no worker away before all partitions have been seen level', () => {
+  it('restarts no worker until all partitions are confirmed in sync', () => {
     const workers = [{ ...ready, outdated: true }, ready, ready, ready];
     const steps = (settling: number) =>
       planCluster(observed({ workers, underReplicated: settling, settling })).rollout.steps;

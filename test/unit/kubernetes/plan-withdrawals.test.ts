@@ -1,4 +1,7 @@
-/** Lost workers are taken out of service, unless it is rather the operator that is cut off. */
+/**
+ * Checks that pods of dead workers are marked not ready, unless the operator itself is more likely to be
+ * partitioned.
+ */
 import { describe, expect, it } from '@jest/globals';
 import { planCluster } from '../../../operator/kubernetes/plans/plan-cluster.js';
 import { observed } from './observed.js';
@@ -6,8 +9,8 @@ import type { Sketch } from './observed.js';
 
 const withdrawn = (sketch: Sketch) => planCluster(observed(sketch)).withdrawals.map(({ pod }) => pod);
 
-describe('withdrawal', () => {
-  it('sets the condition Ready of a lost worker to False, and leaves the others as they are', () => {
+describe('marking pods not ready', () => {
+  it('sets Ready to False for a dead worker and leaves other conditions unchanged', () => {
     const { withdrawals } = planCluster(observed({ workers: [{}, { state: 'lost' }, {}, {}] }));
     expect(withdrawals).toEqual([
       {
@@ -27,29 +30,29 @@ describe('withdrawal', () => {
     ]);
   });
 
-  it('takes both workers of a lost node, as long as half of all can be reached', () => {
+  it('marks several dead workers, as long as half of all workers are reachable', () => {
     expect(withdrawn({ workers: [{ state: 'lost' }, {}, { state: 'lost' }, {}] })).toHaveLength(2);
     expect(
       withdrawn({ workers: [{ state: 'lost' }, {}, { state: 'lost' }, { state: 'suspected' }] }),
     ).toEqual([]);
   });
 
-  it('is not repeated, and concerns nobody who is going anyway', () => {
+  it('skips pods that are already not ready or are terminating', () => {
     const lost = (pod: 'withdrawn' | 'unready' | 'terminating') => ({ state: 'lost', pod }) as const;
     expect(withdrawn({ workers: [{}, {}, {}, lost('withdrawn')] })).toEqual([]);
     expect(withdrawn({ workers: [{}, {}, {}, lost('unready')] })).toEqual([]);
     expect(withdrawn({ workers: [{}, {}, {}, lost('terminating')] })).toEqual([]);
   });
 
-  it('waits until the controller has had time to hear from everyone', () => {
+  it('waits until the controller has had time to receive heartbeats from all workers', () => {
     expect(withdrawn({ workers: [{}, { state: 'lost' }, {}, {}], settled: false })).toEqual([]);
   });
 
-  it('goes on while the cluster is paused, as failover does', () => {
+  it('continues while the cluster is paused, as failover does', () => {
     expect(withdrawn({ spec: { paused: true }, workers: [{}, { state: 'lost' }, {}, {}] })).toHaveLength(1);
   });
 
-  it('does not make an outdated pod one that may be deleted out of turn', () => {
+  it('does not make an outdated pod eligible for immediate deletion', () => {
     const steps = (pod: 'withdrawn' | 'unready') =>
       planCluster(observed({ workers: [{}, {}, {}, { state: 'lost', pod, outdated: true }] })).rollout.steps;
     expect(steps('unready').map(({ type }) => type)).toEqual(['deletePod']);

@@ -1,4 +1,4 @@
-/** When a pod that is not ready is called broken: by how long it has not been, not by its age. */
+/** Checks that a pod counts as broken based on how long it has not been ready, not on its age. */
 import { expect, it } from '@jest/globals';
 import { planCluster } from '../../../operator/kubernetes/plans/plan-cluster.js';
 import { observed, wallMs } from './observed.js';
@@ -14,25 +14,28 @@ it.each([
   },
   { what: 'is still starting', created: 60, unready: 60, awaited: /kv-worker-0 to become ready/ },
   {
-    what: 'has not become ready for long',
+    what: 'has not been ready for a long time',
     created: 151,
     unready: 150,
     awaited: /kv-worker-0 does not work with the new settings: it has not been ready for 150 s/,
   },
   {
-    what: 'has no word of its kubelet yet',
+    what: 'has no status from its kubelet yet',
     created: 150,
     unready: null,
     awaited: /kv-worker-0 does not work with the new settings: it has not been ready for 150 s/,
   },
-])('an upgrade goes by how long a worker has not been ready: it $what', ({ created, unready, awaited }) => {
-  const observation = observed({
-    workers: [{ pod: 'unready' }, { outdated: true }, {}, {}],
-    mark: 'kv-worker-0/before',
-  });
-  const [pod] = observation.pods;
-  Object.assign(pod?.metadata ?? {}, { creationTimestamp: ago(created) });
-  const readiness = pod?.status?.conditions?.find(({ type }) => type === 'Ready');
-  if (unready !== null) Object.assign(readiness ?? {}, { lastTransitionTime: ago(unready) });
-  expect(planCluster(observation).rollout.awaited).toMatch(awaited);
-});
+])(
+  'an upgrade uses the time that a pod has not been ready when it $what',
+  ({ created, unready, awaited }) => {
+    const observation = observed({
+      workers: [{ pod: 'unready' }, { outdated: true }, {}, {}],
+      mark: 'kv-worker-0/before',
+    });
+    const [pod] = observation.pods;
+    Object.assign(pod?.metadata ?? {}, { creationTimestamp: ago(created) });
+    const readiness = pod?.status?.conditions?.find(({ type }) => type === 'Ready');
+    if (unready !== null) Object.assign(readiness ?? {}, { lastTransitionTime: ago(unready) });
+    expect(planCluster(observation).rollout.awaited).toMatch(awaited);
+  },
+);

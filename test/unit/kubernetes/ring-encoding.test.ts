@@ -1,7 +1,4 @@
-/**
- * The ring record in a ConfigMap: it fits, it comes back as it was, and what is damaged is not taken for
- * another record.
- */
+/** Tests the encoding of the ring in a ConfigMap: size, round-tripping, and rejection of corrupt data. */
 import { gzipSync } from 'node:zlib';
 import { describe, expect, it } from '@jest/globals';
 import { ringDocument } from '../../../core/ring/ring-json.js';
@@ -12,10 +9,10 @@ import {
   plainBytesMax,
 } from '../../../operator/kubernetes/ring-store/ring-encoding.js';
 
-/** An object may have so much in all. */
+/** Maximum total size of a ConfigMap, in bytes. */
 const objectBytesMax = 1024 * 1024;
 
-/** As long as any can be: long names, all identities given, a learner everywhere. */
+/** Builds a ring of worst-case size: long names, full identities, and a learner in every partition. */
 function largeRing(partitionCount: number, workerCount: number): RingRecord {
   const store = (index: number) => index.toString(16).padStart(32, 'f');
   const worker = (index: number) => ({
@@ -56,7 +53,7 @@ describe('ring in a ConfigMap', () => {
     [256, 100],
     [1_024, 16],
     [4_096, 100],
-  ])('of %i partitions on %i workers comes back as it was, well within an object', (partitions, workers) => {
+  ])('with %i partitions on %i workers round-trips, well within the size limit', (partitions, workers) => {
     const record = largeRing(partitions, workers);
     const notes = { life: 'l', epochsAbove: 0, homes: ['h'], stores: [] };
     const contents = encodeRingContents({ record, notes });
@@ -64,7 +61,7 @@ describe('ring in a ConfigMap', () => {
     expect(decodeRingContents(contents)).toEqual({ record, notes });
   });
 
-  it('can be read by a person while it is small', () => {
+  it('is stored as plain JSON while it is small', () => {
     const { data } = encodeRingContents({ record: largeRing(256, 4), notes: null });
     expect(data?.['ring.json']?.length).toBeLessThan(plainBytesMax);
     expect(data?.['ring.json']).toContain('"partitionCount":256');
@@ -72,26 +69,26 @@ describe('ring in a ConfigMap', () => {
   });
 
   const good = JSON.stringify(ringDocument(largeRing(2, 3)));
-  it('is taken as it is', () => {
+  it('is decoded from valid plain JSON', () => {
     expect(decodeRingContents({ data: { 'ring.json': good } }).record).toEqual(largeRing(2, 3));
   });
 
   it.each([
-    ['nothing', {}],
+    ['no data', {}],
     [
-      'both forms',
+      'both plain and compressed data',
       { data: { 'ring.json': good }, binaryData: { 'ring.json.gz': gzipSync(good).toString('base64') } },
     ],
-    ['no JSON', { data: { 'ring.json': good.slice(1) } }],
-    ['a partition less', { data: { 'ring.json': good.replace('"partitionCount":2', '"partitionCount":3') } }],
+    ['invalid JSON', { data: { 'ring.json': good.slice(1) } }],
     [
-      'an epoch that is none',
-      { data: { 'ring.json': good.replace('"attempt":8589934592', '"attempt":-1') } },
+      'a wrong partition count',
+      { data: { 'ring.json': good.replace('"partitionCount":2', '"partitionCount":3') } },
     ],
-    ['another format', { data: { 'ring.json': good.replace('"formatVersion":3', '"formatVersion":4') } }],
-    ['a field that would be lost', { data: { 'ring.json': good.replace('{', '{"more":1,') } }],
-    ['bytes that are not packed', { binaryData: { 'ring.json.gz': 'AAAA' } }],
-  ])('is refused: %s', (_name, contents) => {
+    ['a negative epoch', { data: { 'ring.json': good.replace('"attempt":8589934592', '"attempt":-1') } }],
+    ['an unknown format', { data: { 'ring.json': good.replace('"formatVersion":3', '"formatVersion":4') } }],
+    ['an unknown field', { data: { 'ring.json': good.replace('{', '{"more":1,') } }],
+    ['invalid gzip data', { binaryData: { 'ring.json.gz': 'AAAA' } }],
+  ])('is rejected: %s', (_name, contents) => {
     expect(() => decodeRingContents(contents)).toThrow();
   });
 });

@@ -1,4 +1,7 @@
-/** What a start of the launcher takes over from the one before, and what follows the workers anew. */
+/**
+ * Tests which settings the launcher keeps from the previous start, and which it derives again from the worker
+ * count.
+ */
 import { describe, expect, it } from '@jest/globals';
 import { agreeOn } from '../../../launcher/cluster-note.js';
 import type { ClusterNote, FolderFacts, WantedCluster } from '../../../launcher/cluster-note.js';
@@ -22,8 +25,8 @@ function agreed(found: Partial<ClusterNote> | null, wanted: Partial<WantedCluste
   return agreement.type === 'agreed' ? agreement.note : agreement.reason;
 }
 
-describe('the replication factor of a data folder', () => {
-  it('follows the workers up to three, and is noted as nobody’s choice', () => {
+describe('the replication factor of a data directory', () => {
+  it('follows the worker count up to three, and is recorded as a default', () => {
     const factor = (workers: number) => agreed(null, { workers });
     expect(factor(1)).toMatchObject({ replicationFactor: 1, replicationFactorChosen: false });
     expect(factor(2)).toMatchObject({ replicationFactor: 2, replicationFactorChosen: false });
@@ -37,7 +40,7 @@ describe('the replication factor of a data folder', () => {
     }
   });
 
-  it('stays what somebody chose until somebody chooses again', () => {
+  it('keeps an explicit value until the user sets another', () => {
     const chosen = agreed(null, { replicationFactor: 2 });
     expect(chosen).toMatchObject({ replicationFactor: 2, replicationFactorChosen: true });
     expect(agreed(chosen as ClusterNote, {})).toEqual(chosen);
@@ -46,15 +49,15 @@ describe('the replication factor of a data folder', () => {
     });
   });
 
-  it('is not lowered by starting fewer workers, which is refused', () => {
+  it('rejects a start with fewer workers than replicas', () => {
     expect(agreed({}, { workers: 2 })).toMatch(/^here holds 3 replicas, --workers gives only 2 workers/);
     expect(agreed({}, { replicationFactor: 5 })).toMatch(/^--replication-factor asks for 5 replicas/);
     expect(agreed({}, { workers: 2, replicationFactor: 2 })).toMatchObject({ replicationFactor: 2 });
   });
 });
 
-describe('the partitions of a data folder', () => {
-  it('are fixed by the data, not by a start that came to nothing', () => {
+describe('the partition count of a data directory', () => {
+  it('is fixed once data exists, but not by a start that wrote none', () => {
     expect(agreed({ partitions: 8 }, {})).toMatchObject({ partitions: 8 });
     expect(agreed({ partitions: 8 }, { partitions: 16 })).toMatch(/8 partitions, which cannot become 16/);
     expect(agreed({ partitions: 8 }, { partitions: 16 }, false)).toMatchObject({ partitions: 16 });

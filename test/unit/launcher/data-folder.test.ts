@@ -1,4 +1,6 @@
-/** What a data folder says of the cluster in it, when nobody at the terminal does. */
+/**
+ * Tests the cluster settings that the launcher derives from a data directory when the user specifies none.
+ */
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
@@ -25,13 +27,13 @@ function makeWorkers(count: number): void {
   for (let number = 1; number <= count; number += 1) mkdirSync(path.join(folder, `worker-${number}`));
 }
 
-describe('a folder for what is restored', () => {
+describe('the data directory of a restore', () => {
   const makeRing = () => {
     mkdirSync(path.join(folder, 'controller'));
     writeFileSync(path.join(folder, 'controller', 'ring.json'), '{}');
   };
 
-  it('goes on with the same backup until there is a store, and is taken from then on', () => {
+  it('resumes only with the same backup, and rejects a restore once the cluster exists', () => {
     noteRestore(folder, 'one');
     makeWorkers(4);
     expect(() => checkRestore(folder, 'another')).toThrow('begun from another backup');
@@ -44,8 +46,8 @@ describe('a folder for what is restored', () => {
   });
 });
 
-describe('a data folder', () => {
-  it('starts all workers that it has data of, and no fewer than usual', () => {
+describe('a data directory', () => {
+  it('starts every worker that has data, and at least the default number', () => {
     expect(opened()).toMatchObject({ workers: 4, replicationFactor: 3 });
     makeWorkers(1);
     expect(opened()).toMatchObject({ workers: 4 });
@@ -54,7 +56,7 @@ describe('a data folder', () => {
     expect(opened({ workers: 5 })).toMatchObject({ workers: 5 });
   });
 
-  it('is bound by a start that made data, and by no other', () => {
+  it('fixes its partition count only once it has data', () => {
     const { clusterId } = opened({ partitions: 8 });
     expect(opened({ partitions: 16 })).toMatchObject({ partitions: 16, clusterId });
     makeWorkers(3);
@@ -64,7 +66,7 @@ describe('a data folder', () => {
     expect(opened()).toMatchObject({ partitions: 16 });
   });
 
-  it('writes its note anew only when it says something else', () => {
+  it('rewrites cluster.json only when its content changes', () => {
     const written = () => statSync(path.join(folder, 'cluster.json')).ino;
     opened();
     const first = written();
@@ -74,20 +76,23 @@ describe('a data folder', () => {
     expect(written()).not.toBe(first);
   });
 
-  it.each([null, '', '{ "formatVersion'])('knows its cluster by the ring where its note is %j', (left) => {
-    const { clusterId } = opened({ partitions: 8 });
-    makeWorkers(3);
-    mkdirSync(path.join(folder, 'controller'));
-    const ring = { formatVersion: 3, clusterId, partitionCount: 8, replicationFactor: 3 };
-    writeFileSync(path.join(folder, 'controller', 'ring.json'), JSON.stringify({ ring }));
-    const note = path.join(folder, 'cluster.json');
-    if (left === null) rmSync(note);
-    else writeFileSync(note, left);
-    expect(opened()).toMatchObject({ clusterId, partitions: 8, replicationFactor: 3 });
-    expect(JSON.parse(readFileSync(note, 'utf8'))).toMatchObject({ clusterId });
-  });
+  it.each([null, '', '{ "formatVersion'])(
+    'recovers its settings from the ring when cluster.json is %j',
+    (left) => {
+      const { clusterId } = opened({ partitions: 8 });
+      makeWorkers(3);
+      mkdirSync(path.join(folder, 'controller'));
+      const ring = { formatVersion: 3, clusterId, partitionCount: 8, replicationFactor: 3 };
+      writeFileSync(path.join(folder, 'controller', 'ring.json'), JSON.stringify({ ring }));
+      const note = path.join(folder, 'cluster.json');
+      if (left === null) rmSync(note);
+      else writeFileSync(note, left);
+      expect(opened()).toMatchObject({ clusterId, partitions: 8, replicationFactor: 3 });
+      expect(JSON.parse(readFileSync(note, 'utf8'))).toMatchObject({ clusterId });
+    },
+  );
 
-  it('that nothing is known of is left alone', () => {
+  it('is rejected if cluster.json is corrupt and there is no ring', () => {
     writeFileSync(path.join(folder, 'cluster.json'), '');
     expect(() => opened()).toThrow('cluster.json is damaged: put it back, or choose another folder');
   });

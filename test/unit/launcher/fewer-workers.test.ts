@@ -3,7 +3,7 @@ import { leftBehind } from '../../../launcher/fewer-workers.js';
 import type { RingRecord } from '../../../core/ring/ring-record.js';
 import { ringOf } from '../../support/ring-of.js';
 
-/** One partition for each list of the numbers of its workers. */
+/** Builds a ring with one partition for each list of worker numbers. */
 function ringOn(...partitions: number[][]): RingRecord {
   const ring = ringOf(1, 5, 'worker-1');
   const [first] = ring.partitions;
@@ -20,16 +20,16 @@ function ringOn(...partitions: number[][]): RingRecord {
 const firstThree = ['worker-1', 'worker-2', 'worker-3'];
 
 describe('a start with fewer workers', () => {
-  it('is fine while each partition has most of its voters', () => {
+  it('is allowed while every partition keeps a majority of its voters', () => {
     expect(leftBehind(ringOn([1, 2, 3], [1, 2, 4], [4, 3, 2]), firstThree)).toBe('');
   });
 
-  it('names those without whom keys would be missing', () => {
+  it('lists the workers without which partitions would be unavailable', () => {
     const said = leftBehind(ringOn([1, 2, 3], [1, 4, 5], [5, 3, 2]), firstThree);
     expect(said).toContain('--workers 3 leaves out worker-4, worker-5, without which 1 of 3 partitions');
   });
 
-  it('never leaves out one of two copies, or the only one', () => {
+  it('never omits one of two replicas, or the only replica', () => {
     expect(leftBehind(ringOn([3, 4]), firstThree)).toContain('leaves out worker-4');
     expect(leftBehind(ringOn([4]), firstThree)).toContain('leaves out worker-4');
   });

@@ -1,4 +1,4 @@
-/** The text at the terminal must not promise what is not so. */
+/** Checks that the launcher's startup message claims no more fault tolerance than the cluster has. */
 import { describe, expect, it } from '@jest/globals';
 import { safeText, welcomeText } from '../../../launcher/welcome.js';
 import type { Shown } from '../../../launcher/welcome.js';
@@ -11,8 +11,8 @@ function processes(workers: number): Shown[] {
   return [{ pid: 100, plan: { role: 'controller', url } }, ...started];
 }
 
-describe('the welcome', () => {
-  it('invites to kill a worker where nothing is lost by it', () => {
+describe('the welcome message', () => {
+  it('suggests killing a worker when that is safe', () => {
     const view = { phase: 'fully replicated', awaited: 'nothing', isSafe: true };
     const text = welcomeText(processes(4), view, 'here');
     expect(text).toContain('nothing is lost:\n\n  kill -9 101\n');
@@ -28,20 +28,20 @@ describe('the welcome', () => {
     ],
     [4, 'only 2 copies of each partition', 'nothing', /Start it with --replication-factor 0 to have three\./],
     [4, '256 partitions under-replicated', 'replicas', /three copies: 256 partitions under-replicated\.\n/],
-  ])('of %i workers with %s says so instead', (workers, phase, awaited, expected) => {
+  ])('warns instead for %i workers with %s', (workers, phase, awaited, expected) => {
     const text = welcomeText(processes(workers), { phase, awaited, isSafe: false }, 'here');
     expect(text).toMatch(expected);
     expect(text).not.toContain('nothing is lost');
   });
 
-  it('shows how a token is sent where every request needs one', () => {
+  it('adds a bearer token to the examples when access control is enabled', () => {
     const view = { phase: 'fully replicated', awaited: 'nothing', isSafe: true };
     const requests = (hasRules: boolean) =>
       welcomeText(processes(4), view, 'here', { hasRules }).match(/curl.* -H "Authorization: Bearer /g);
     expect([requests(true)?.length, requests(false)]).toEqual([3, null]);
   });
 
-  it('names processes of a container as they are reached from outside', () => {
+  it('shows commands for use from the host when running in a container', () => {
     const view = { phase: 'fully replicated', awaited: 'nothing', isSafe: true };
     const text = welcomeText(processes(4), view, '/data', { container: '4f1c' });
     expect(text).toContain(`\n  docker exec 4f1c sh -c 'kill -9 101'\n`);
@@ -49,7 +49,7 @@ describe('the welcome', () => {
     expect(safeText(processes(3), '4f1c')).toContain(`docker exec 4f1c sh -c 'kill -9 101'`);
   });
 
-  it('makes up for it once there are three copies', () => {
+  it('is followed by the suggestion to kill a worker once there are three replicas', () => {
     expect(safeText(processes(3))).toContain('nothing is lost:\n\n  kill -9 101');
   });
 });

@@ -1,6 +1,6 @@
 /**
- * Each alert fires when it has to and is silent when it must not, as Prometheus' own promtool checkers; and
- * each has a page that says what to do.
+ * Uses Prometheus's promtool to check that each alert fires only when it should, and checks that each has a
+ * runbook.
  */
 import { execFileSync } from 'node:child_process';
 import { existsSync, mkdtempSync, readFileSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
@@ -50,7 +50,7 @@ function thrownBy(act: () => unknown): string {
   return 'nothing';
 }
 
-/** A unit test as promtool takes it. */
+/** Builds a promtool unit test. */
 function unitTest(alertname: string, { series, at }: Case, expected: object[]): object {
   return {
     interval: '1m',
@@ -65,7 +65,7 @@ function casesOf(name: string): AlertCases {
   return found;
 }
 
-/** The alert as it has to come. */
+/** Builds the labels and annotations that the firing alert is expected to have. */
 function expectedOf({ name, severity }: Alert): object {
   const { nowhere, labels, summary, description } = casesOf(name).fires;
   return {
@@ -84,7 +84,7 @@ describe('alerts', () => {
     rmSync(folder, { recursive: true });
   });
 
-  /** One run for all of a group: starting promtool is most of the time. */
+  /** Runs all tests of a group in one promtool process, because its startup dominates the run time. */
   function runTests(group: AlertGroup, tests: object[]): string {
     writeFileSync(path.join(folder, 'group.yaml'), rulesText(rulesOf([group])));
     const file = path.join(folder, 'test.yaml');
@@ -99,12 +99,12 @@ describe('alerts', () => {
     expect(new Set(alerts.map(({ name }) => name)).size).toBe(alerts.length);
   });
 
-  it('have a case in which they fire and one in which they do not, and nothing else has', () => {
+  it('each have exactly one pair of firing and non-firing cases', () => {
     expect(Object.keys(cases).sort()).toEqual(alerts.map(({ name }) => name).sort());
   });
 
   itWith('prometheus').each(alertGroups)(
-    'of $name fire when they have to, with their values in words',
+    'in $name fire with the expected labels and annotations',
     (group) => {
       const tests = group.alerts.map((alert) =>
         unitTest(alert.name, casesOf(alert.name).fires, [expectedOf(alert)]),
@@ -113,13 +113,13 @@ describe('alerts', () => {
     },
   );
 
-  itWith('prometheus').each(alertGroups)('of $name are silent when they must not fire', (group) => {
+  itWith('prometheus').each(alertGroups)('in $name do not fire for near misses', (group) => {
     const tests = group.alerts.map(({ name }) => unitTest(name, casesOf(name).silent, []));
     expect(runTests(group, tests)).toContain('SUCCESS');
   });
 
   itWith('prometheus')(
-    'are checked by a promtool that notices both an alert too many and one that is missing',
+    'fail the promtool check both when they fire unexpectedly and when they do not fire',
     () => {
       const [group] = alertGroups;
       if (group === undefined) throw new Error('no groups');
@@ -136,7 +136,7 @@ describe('alerts', () => {
   );
 
   it.each(alerts.map(({ name }) => name))(
-    '%s has a page that says how to tell, what to do and when it is over',
+    '%s has a runbook with diagnosis, mitigation and verification sections',
     (name) => {
       const file = path.join(runbooks, `${name}.md`);
       expect(existsSync(file)).toBe(true);
@@ -149,17 +149,17 @@ describe('alerts', () => {
     },
   );
 
-  it('have all the pages there are', () => {
+  it('correspond one-to-one to the runbooks', () => {
     const pages = readdirSync(runbooks).map((file) => file.replace(/\.md$/, ''));
     expect(pages.sort()).toEqual([...alerts.map(({ name }) => name), 'README'].sort());
   });
 });
 
-describe('the faster clock for tests', () => {
+describe('alerting rules with shortened durations', () => {
   const fast = shortened(rulesOf(alertGroups), 60, 5);
   const slow = rulesOf(alertGroups);
 
-  it('changes durations in brackets, after offset and in for, and nothing else', () => {
+  it('differ only in range, offset and for durations', () => {
     const withoutDurations = (text: string) => text.replace(/\[\w+\]|offset \w+/g, '');
     fast.groups.forEach((group, index) => {
       const same = slow.groups[index]?.rules ?? [];
@@ -172,7 +172,7 @@ describe('the faster clock for tests', () => {
     });
   });
 
-  it('divides, and leaves a rate its scrapes', () => {
+  it('divide each duration, but keep rate windows long enough for several scrapes', () => {
     const [rule] = shortened(
       {
         groups: [
@@ -197,7 +197,7 @@ describe('the faster clock for tests', () => {
     expect(rule?.annotations.description).toBe('for 10m');
   });
 
-  it('reads durations as Prometheus writes them', () => {
+  it('parse Prometheus duration strings', () => {
     expect(['30s', '5m', '1h30m', '14d'].map(secondsOf)).toEqual([30, 300, 5_400, 1_209_600]);
     expect(() => secondsOf('5 minutes')).toThrow('not a duration');
   });

@@ -1,6 +1,6 @@
 /**
- * Dashboards can be shown, are all carried along, and no expression asks for a series or a label that no
- * program has. That the files are up to date, `npm run check` says.
+ * Checks that the dashboards are well formed and shipped with the chart, and that every expression uses only
+ * exported series and labels. `npm run check` verifies that the generated files are up to date.
  */
 import { readFileSync, readdirSync } from 'node:fs';
 import path from 'node:path';
@@ -13,7 +13,7 @@ import { controllerDeclarations } from '../../../operator/metrics/controller-met
 import { runtimeMetricNames } from '../../../platform/metrics/process-metrics.js';
 
 const root = path.resolve(import.meta.dirname, '../../../..');
-/** What scraping gives every series. */
+/** Labels that scraping adds to every series, and the histogram label `le`. */
 const targetLabels = ['namespace', 'cluster', 'component', 'instance', 'le'];
 
 interface ShownPanel {
@@ -43,7 +43,7 @@ const expressions = [
   ]),
 ];
 
-/** Labels of each series that some program has. */
+/** Label names of each series that the worker or the controller exports. */
 const known = new Map<string, string[]>([['up', []]]);
 for (const name of runtimeMetricNames) known.set(name, []);
 for (const { name, type, labels, perPartition } of [...workerDeclarations, ...controllerDeclarations]) {
@@ -52,8 +52,8 @@ for (const { name, type, labels, perPartition } of [...workerDeclarations, ...co
   for (const series of names) known.set(series, Object.keys(labels));
 }
 
-describe('the chart’s folder of dashboards', () => {
-  it('holds each of them and none of old, and kubectl takes them all from there', () => {
+describe('the dashboards directory of the chart', () => {
+  it('contains exactly the current dashboards, all of which the kustomization lists', () => {
     const names = dashboards.map(({ uid }) => `${uid}.json`).sort();
     const chart = path.join(root, 'charts/kvorum');
     expect(readdirSync(path.join(chart, 'dashboards')).sort()).toEqual(names);
@@ -61,19 +61,19 @@ describe('the chart’s folder of dashboards', () => {
     for (const name of names) expect(kustomization).toContain(`dashboards/${name}`);
   });
 
-  it.each(dashboards)('has $uid in short lines that say what one long line would', ({ json }) => {
+  it.each(dashboards)('formats $uid without changing its content', ({ json }) => {
     expect(JSON.parse(jsonText(json))).toEqual(JSON.parse(JSON.stringify(json)));
   });
 });
 
 describe.each(shown)('the dashboard $uid', ({ panels, templating }) => {
-  it('lets data source, namespace and cluster be chosen', () => {
+  it('has variables for the data source, namespace and cluster', () => {
     expect(templating.list.map(({ name }) => name)).toEqual(
       expect.arrayContaining(['datasource', 'namespace', 'cluster']),
     );
   });
 
-  it('answers in its top row whether it is up, safe and fast', () => {
+  it('summarizes availability, durability and latency in its top row', () => {
     const [heading, ...rest] = panels;
     expect(heading?.title).toBe('Is it up? Is data safe? Is it fast?');
     const top = rest.slice(
@@ -89,14 +89,14 @@ describe.each(shown)('the dashboard $uid', ({ panels, templating }) => {
     expect(types).toEqual(['heatmap', 'timeseries']);
   });
 
-  it('says of each panel what to conclude from it', () => {
+  it('has a description and a query for each panel', () => {
     for (const { type, title, description = '', targets = [] } of panels) {
       if (type === 'row') continue;
       expect([title, description.length > 15, targets.length > 0]).toEqual([title, true, true]);
     }
   });
 
-  it('puts no panel over another or beyond the edge', () => {
+  it('has no panels that overlap or exceed the grid', () => {
     expect(new Set(panels.map(({ id }) => id)).size).toBe(panels.length);
     const taken = new Set<string>();
     for (const { gridPos, title } of panels) {
@@ -112,7 +112,7 @@ describe.each(shown)('the dashboard $uid', ({ panels, templating }) => {
 });
 
 describe('expressions', () => {
-  it.each(expressions)('%s asks for series and labels that there are', (_, expression) => {
+  it.each(expressions)('%s uses only existing series and labels', (_, expression) => {
     const selectors = [...expression.matchAll(/([a-z][a-z0-9_]*)\{([^}]*)\}/g)];
     expect(selectors.length).toBeGreaterThan(0);
     for (const [, name = '', matchers = ''] of selectors) {
@@ -123,7 +123,7 @@ describe('expressions', () => {
     }
   });
 
-  it.each(expressions)('%s has each of its series within a cluster', (_, expression) => {
+  it.each(expressions)('%s has a label selector on every series', (_, expression) => {
     const bare = expression
       .replace(/\{[^}]*\}/g, '{}')
       .replace(/"[^"]*"/g, '')

@@ -1,6 +1,6 @@
 /**
- * What the data browser computes by itself: its address, how values and keys are written, and who may do
- * what.
+ * Tests the client-side logic of the data browser: URLs, formatting of keys and values, and permission
+ * checks.
  */
 import { describe, expect, it } from '@jest/globals';
 import fc from 'fast-check';
@@ -19,8 +19,8 @@ import {
 
 const text = fc.string({ unit: 'grapheme', maxLength: 40 });
 
-describe('the address of the page', () => {
-  it('leads back to the same place', () => {
+describe('the URL fragment', () => {
+  it('round-trips', () => {
     fc.assert(
       fc.property(text, text, fc.option(text), (prefix, after, chosen) => {
         const key = chosen === '' ? null : chosen;
@@ -29,7 +29,7 @@ describe('the address of the page', () => {
     );
   });
 
-  it('of a key alone shows the folder that it is in', () => {
+  it('opens the parent prefix when it contains only a key', () => {
     expect(placeIn('#key=users%2F42%2Fname')).toEqual({
       prefix: 'users/42/',
       after: '',
@@ -39,7 +39,7 @@ describe('the address of the page', () => {
     expect(placeIn('')).toEqual({ prefix: '', after: '', key: null });
   });
 
-  it('has a way up through all folders', () => {
+  it('yields a breadcrumb for every parent prefix', () => {
     expect(crumbsOf('users//42/na')).toEqual([
       { name: 'All keys', prefix: '' },
       { name: 'users/', prefix: 'users/' },
@@ -50,13 +50,13 @@ describe('the address of the page', () => {
   });
 });
 
-it('a long name is shown by its beginning and its end, letter by letter', () => {
+it('shortens a long name in the middle, without splitting characters', () => {
   expect(shortened('short', 5)).toBe('short');
   expect(shortened('🔑🔑🔑-customer-a', 6)).toBe('🔑🔑🔑 … r-a');
 });
 
 describe('a value', () => {
-  it('of JSON has its lines broken, and nothing else changed', () => {
+  it('in JSON is pretty-printed with only whitespace changed', () => {
     const document = '{"id":12345678901234567890,"b":[1.0,{"a":"x,\\"{ y"}],"a":{ },"c":[ ]}';
     expect(jsonText(document)).toBe(
       [
@@ -82,7 +82,7 @@ describe('a value', () => {
     );
   });
 
-  it('is shown in the form that says most', () => {
+  it('is shown in the most informative format first', () => {
     const bytesOf = (value: string) => new TextEncoder().encode(value);
     expect(formsOf(textOf(bytesOf('hello')))).toEqual(['text', 'hex']);
     expect(formsOf(textOf(bytesOf('{"a":1}')))).toEqual(['json', 'text', 'hex']);
@@ -94,12 +94,12 @@ describe('a value', () => {
     );
   });
 
-  it('can be written in a text field only if that keeps its line ends', () => {
+  it('is editable as text only if its line endings can be preserved', () => {
     expect(['a\nb', 'a\r\nb\r\n', 'a\r\nb\n', 'a\rb'].map(lineEndOf)).toEqual(['\n', '\r\n', null, null]);
   });
 });
 
-it('a key never looks like another one', () => {
+it('shows invisible characters in keys as code points', () => {
   const shown = (key: string) =>
     keyParts(key)
       .map(({ text: part, isCode }) => (isCode ? `<${part}>` : part))
@@ -110,25 +110,25 @@ it('a key never looks like another one', () => {
   fc.assert(fc.property(text, (key) => expect(keyParts(key).every((part) => part.text !== '')).toBe(true)));
 });
 
-describe('rights', () => {
+describe('permissions', () => {
   const rules: Rule[] = [
     { keys: ['shop/*', 'motd'], verbs: ['read', 'write'] },
     { keys: ['shop/tmp/*'], verbs: ['delete'] },
     { keys: ['log/*'], verbs: ['write'] },
   ];
 
-  it('are those of the rules', () => {
+  it('follow the access rules', () => {
     expect([mayDo(rules, 'read', 'shop/1'), mayDo(rules, 'read', 'shopping')]).toEqual([true, false]);
     expect([mayDo(rules, 'read', 'motd'), mayDo(rules, 'read', 'motd2')]).toEqual([true, false]);
     expect([mayChange(rules, 'delete', 'shop/tmp/1'), mayChange(rules, 'delete', 'shop/1')]).toEqual([
       true,
       false,
     ]);
-    // Whether it is still the newest version is told, and may not be.
+    // A conditional write reveals whether the version is still the latest, so it also needs read permission.
     expect([mayDo(rules, 'write', 'log/1'), mayChange(rules, 'write', 'log/1')]).toEqual([true, false]);
   });
 
-  it('say where there is something to see', () => {
+  it('determine which prefixes can be listed', () => {
     expect([mayList(rules, ''), mayList(rules, 'shop/'), mayList(rules, 'shop/a')]).toEqual([
       false,
       true,

@@ -1,4 +1,4 @@
-/** What the page computes by itself: where things are drawn, where a key lives, how numbers are written. */
+/** Tests the client-side logic of the status page: chart geometry, key lookup and formatting. */
 import { describe, expect, it } from '@jest/globals';
 import fc from 'fast-check';
 import type { PartitionSnapshot } from '../../../core/snapshot/cluster-snapshot.js';
@@ -27,7 +27,7 @@ import { bytes, duration, latency, listed, moment } from '../../../page/parts/wo
 
 const powerOfTwo = fc.integer({ min: 0, max: 16 }).map((power) => 2 ** power);
 
-describe('the ring', () => {
+describe('the ring diagram', () => {
   it('finds the segment that is drawn at a point', () => {
     fc.assert(
       fc.property(powerOfTwo, fc.double({ min: 0, max: 0.999, noNaN: true }), (partitionCount, share) => {
@@ -45,7 +45,7 @@ describe('the ring', () => {
     expect(segmentAt(center + 100, center, 0)).toBeNull();
   });
 
-  it('puts neighbours together', () => {
+  it('merges adjacent segments', () => {
     const row = [true, true, false, true];
     expect(runsOf(row.length, (index) => row[index] === true)).toEqual([
       { from: 0, to: 2 },
@@ -54,7 +54,7 @@ describe('the ring', () => {
     expect(runsOf(0, () => true)).toEqual([]);
   });
 
-  it('is walked by keys, around its end', () => {
+  it('supports keyboard navigation with wraparound', () => {
     expect(nextPartition('ArrowRight', -1, 255)).toBe(0);
     expect(nextPartition('ArrowRight', 255, 255)).toBe(0);
     expect(nextPartition('ArrowLeft', 0, 255)).toBe(255);
@@ -64,8 +64,8 @@ describe('the ring', () => {
   });
 });
 
-describe('where a key lives', () => {
-  it('is what the workers say', () => {
+describe('the key lookup', () => {
+  it('computes the same partition as the workers', () => {
     fc.assert(
       fc.property(
         fc.string({ unit: 'grapheme', minLength: 1, maxLength: 80 }),
@@ -79,7 +79,7 @@ describe('where a key lives', () => {
     );
   });
 
-  it('names the tag that decides, and refuses what no worker takes', () => {
+  it('reports the hash tag, and rejects invalid keys', () => {
     expect(placeOf('user-{42}/cart', 256)).toMatchObject({ tag: '42' });
     expect(placeOf('user-{42}/cart', 256)).toMatchObject({ ...placeOf('{42}', 256) });
     expect(placeOf('a{}b', 256)).toMatchObject({ tag: null });
@@ -95,7 +95,7 @@ describe('the latency chart', () => {
     ...{ slot: number, writes: 1, failed: 0, p50, p99 },
   });
 
-  it('has room for all values, and at least a power of ten', () => {
+  it('has a scale that covers all values and at least one power of ten', () => {
     expect(latencyScale([])).toEqual({ low: -1, high: 2 });
     expect(latencyScale([slot(1, 2, 3)])).toEqual({ low: 0, high: 1 });
     expect(latencyScale([slot(1, 0.3, 1_400)])).toEqual({ low: -1, high: 4 });
@@ -105,7 +105,7 @@ describe('the latency chart', () => {
     expect([tickLabel(-1), tickLabel(2), tickLabel(4)]).toEqual(['0.1 ms', '100 ms', '10 s']);
   });
 
-  it('draws no line over a time without writes', () => {
+  it('draws no line across a period without writes', () => {
     const found = stretches([
       slot(1, 1, 1),
       slot(2, 1, 1),
@@ -117,8 +117,8 @@ describe('the latency chart', () => {
   });
 });
 
-describe('words', () => {
-  it('are short and exact enough', () => {
+describe('text formatting', () => {
+  it('abbreviates latencies, durations, sizes and names', () => {
     expect([latency(null), latency(0.347), latency(4.26), latency(213.4), latency(1_234)]).toEqual([
       ...['–', '0.35 ms', '4.3 ms', '213 ms', '1.2 s'],
     ]);
@@ -132,7 +132,7 @@ describe('words', () => {
     expect([listed([]), listed(['a']), listed(['a', 'b', 'c'])]).toEqual(['', 'a', 'a, b and c']);
   });
 
-  it('tell what is going on', () => {
+  it('describes work in progress', () => {
     const work = { kind: 'absence', worker: 'b', partitions: 64, done: 0, lagEntries: 0 } as const;
     expect(titleOf({ ...work, elapsedMs: 1_000, remainingMs: 59_000 })).toBe('b is away');
     expect(textOf({ ...work, elapsedMs: 12_000, remainingMs: 48_000 })).toBe(
@@ -153,7 +153,7 @@ describe('words', () => {
     ]);
   });
 
-  it('describe a partition', () => {
+  it('describes a partition', () => {
     const workers = ['a', 'b', 'c', 'd'].map((id) => ({ id }));
     const found: PartitionSnapshot = {
       ...{ state: 'under', moving: true, epoch: 7, primary: 1, voters: [0, 1, 2], learners: [3] },
@@ -164,7 +164,7 @@ describe('words', () => {
     expect(describePartition(9, undefined, workers)).toBe('Partition 9 is not known');
   });
 
-  it('say how old the newest backup is, and when something was', () => {
+  it('shows the age of the latest backup and formats timestamps', () => {
     const now = new Date(2026, 11, 18, 3, 0, 40).getTime();
     const backup = { state: 'good', text: 'All is well', lastGoodBytes: 1, restorable: null } as const;
     expect(backupText({ ...backup, lastGoodMs: now - 7_200_000 }, now)).toBe('2 h old. All is well.');

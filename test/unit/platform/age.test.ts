@@ -1,4 +1,7 @@
-/** Files of age, as this program writes and reads them; beside the tool of that name where there is one. */
+/**
+ * Tests encryption and decryption in the age format, and interoperability with the `age` tool if it is
+ * installed.
+ */
 import { spawnSync } from 'node:child_process';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -15,7 +18,7 @@ const { recipient } = pair;
 const identities = [pair.identity];
 const pieceBytes = 64 * 1024;
 
-/** In parts of so many bytes, as a disk or a network hands them over. */
+/** Yields `file` in chunks of `bytes` bytes, like a disk or network stream. */
 async function* partsOf(file: Uint8Array, bytes: number): AsyncGenerator<Uint8Array> {
   for (let at = 0; at < file.length; at += bytes) yield await Promise.resolve(file.subarray(at, at + bytes));
 }
@@ -26,9 +29,9 @@ async function read(file: Uint8Array, keys = identities, bytes = 50_000): Promis
   return Buffer.concat(parts);
 }
 
-describe('a file of age', () => {
+describe('an age file', () => {
   it.each([0, 1, pieceBytes - 1, pieceBytes, pieceBytes + 1, 3 * pieceBytes, 200_001])(
-    'gives %d bytes back',
+    'round-trips %d bytes',
     async (length) => {
       const content = Buffer.alloc(length, 'some text ');
       const file = await encryptTo([recipient], content);
@@ -36,13 +39,13 @@ describe('a file of age', () => {
     },
   );
 
-  it('is read however it arrives', async () => {
+  it('is decrypted regardless of the input chunk size', async () => {
     const content = Buffer.alloc(70_000, 'x');
     const file = await encryptTo([recipient], content);
     for (const bytes of [7, 199, file.length]) expect(await read(file, identities, bytes)).toEqual(content);
   });
 
-  it('is for everybody that it names, and for nobody else', async () => {
+  it('can be decrypted by every recipient and by no other key', async () => {
     const others = [await newPair(), await newPair()];
     const everybody = [recipient, ...others.map((other) => other.recipient)];
     const file = await encryptTo(everybody, Buffer.from('text'));
@@ -52,7 +55,7 @@ describe('a file of age', () => {
     expect((await read(file, [...stranger, ...identities])).toString()).toBe('text');
   });
 
-  it('that was changed anywhere, or cut short, is no file', async () => {
+  it('is rejected if it is modified or truncated', async () => {
     const content = Buffer.alloc(2 * pieceBytes, 'text');
     const file = await encryptTo([recipient], content);
     const places = [0, 5, 30, 60, 100, 170, 200, 230, 250, 300, pieceBytes + 300, file.length - 1];
@@ -61,7 +64,7 @@ describe('a file of age', () => {
       changed[at] = (changed[at] ?? 0) ^ 1;
       await expect(read(changed)).rejects.toMatchObject({ name: 'AgeError' });
     }
-    // Where a piece ends, too.
+    // Includes truncation at a chunk boundary.
     const ends = [0, 10, 100, 230, file.length - pieceBytes - 16, file.length - 1];
     for (const end of ends)
       await expect(read(file.subarray(0, end))).rejects.toMatchObject({ kind: 'damaged' });
@@ -80,7 +83,7 @@ describe('a file of age', () => {
     expect(content.toString()).toBe('written once, and read for ever');
   });
 
-  itWith('age')('is one for the tool of that name, and the other way round', async () => {
+  itWith('age')('is interoperable with the age tool in both directions', async () => {
     const keyFile = path.join(folder, 'key.txt');
     writeFileSync(keyFile, `# a comment\n${pair.identity}\n`);
     const content = Buffer.alloc(3 * pieceBytes + 5, 'some text ');
@@ -93,7 +96,7 @@ describe('a file of age', () => {
   });
 });
 
-describe('a key of age', () => {
+describe('an age key', () => {
   it('is read from a file with comments', async () => {
     const generated = await newPair();
     expect(identitiesIn(`# created: today\r\n\n  ${generated.identity}\r\n`)).toEqual([generated.identity]);
@@ -108,11 +111,11 @@ describe('a key of age', () => {
     pair.recipient.slice(0, -1),
     `${pair.recipient.slice(0, -1)}${pair.recipient.endsWith('q') ? 'p' : 'q'}`,
     'ssh-ed25519 AAAA',
-  ])('is not %s', (text) => {
+  ])('is rejected as a recipient: %s', (text) => {
     expect(isRecipient(text)).toBe(false);
   });
 
-  it('that is none is not told again: it may be a secret', () => {
+  it('is not echoed in the error when it is invalid, because it may be a secret', () => {
     const mistyped = pair.identity.replace(/.$/, (last) => (last === 'Q' ? 'P' : 'Q'));
     expect(() => identitiesIn(mistyped)).toThrow(
       /^a line of it is no private key such as AGE-SECRET-KEY-1…$/,

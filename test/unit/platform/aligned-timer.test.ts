@@ -1,10 +1,10 @@
-/** Timers that all processes of a machine have in common, so that an idle one wakes rarely. */
+/** Tests timers that are aligned across all processes on a host, so that an idle host wakes rarely. */
 import { afterEach, beforeEach, describe, expect, it, jest } from '@jest/globals';
 import { msToAlignedTime, startAlignedTimer } from '../../../platform/time/aligned-timer.js';
 import { Ticker } from '../../../platform/time/ticker.js';
 
-describe('msToBeat', () => {
-  it('ends on a whole multiple of the period, after at least a quarter of it', () => {
+describe('msToAlignedTime', () => {
+  it('waits until a multiple of the period that is at least a quarter period away', () => {
     for (let wall = 1_000_000; wall < 1_000_500; wall += 1) {
       const wait = msToAlignedTime(250, wall);
       expect((wall + wait) % 250).toBe(0);
@@ -31,7 +31,7 @@ describe('an aligned timer', () => {
     expect(at).toEqual([1_000_500, 1_001_000, 1_001_500]);
   });
 
-  it('can be stopped by what it runs', () => {
+  it('can be stopped from its callback', () => {
     let runs = 0;
     const stop = startAlignedTimer(() => {
       runs += 1;
@@ -41,7 +41,7 @@ describe('an aligned timer', () => {
     expect(runs).toBe(1);
   });
 
-  it('have one ticker tick once, though its tick ends the rest and hurries it', () => {
+  it('does not cause duplicate ticks when a ticker wakes itself during a tick', () => {
     let ticks = 0;
     const ticker: Ticker = new Ticker(
       () => {
@@ -58,7 +58,7 @@ describe('an aligned timer', () => {
     expect(jest.getTimerCount()).toBe(0);
   });
 
-  it('is when an idle ticker wakes: two that began at different moments wake together', () => {
+  it('makes idle tickers that started at different times wake together', () => {
     const at: number[][] = [[], []];
     const pace = { everyMs: 50, idleMs: 250 };
     const tickers = at.map(

@@ -1,4 +1,4 @@
-/** One order of precedence, and a clear sentence for everything that is wrong. */
+/** Tests configuration parsing: the precedence of sources and the error messages. */
 import { describe, expect, it } from '@jest/globals';
 import { defaultLimits } from '../../../core/limits.js';
 import { parseCommandLine } from '../../../platform/configuration/command-line.js';
@@ -42,7 +42,7 @@ function problemsOf(...input: Parameters<typeof read>): string[] {
 }
 
 describe('readConfiguration', () => {
-  it('takes the command line before the environment, that before the file, that before defaults', () => {
+  it('prefers flags, then environment variables, then the config file, then defaults', () => {
     const files = { 'a.yaml': 'port: 1\nformat: pretty\nheartbeat: 300ms\nlease: 900\n' };
     const environment = { KVORUM_PORT: '2', KVORUM_HEARTBEAT: '350ms', KVORUM_CONFIG: 'a.yaml' };
     const values = valuesOf(['--port', '3'], environment, files);
@@ -56,7 +56,7 @@ describe('readConfiguration', () => {
     expect(other.format).toBe('json');
   });
 
-  it('knows every limit by its long and its short name', () => {
+  it('accepts each limit by its long and short name', () => {
     expect(limitsOf(valuesOf([])).limits).toEqual(defaultLimits);
     for (const name of ['--replacement-delay', '--replacement-delay-ms']) {
       expect(valuesOf([name, '7s']).replacementDelayMs).toBe(7_000);
@@ -66,7 +66,7 @@ describe('readConfiguration', () => {
     expect(valuesOf(['--config', 'c'], {}, { c: 'replacementDelayMs: 8000' }).replacementDelayMs).toBe(8_000);
   });
 
-  it('leaves room between workers for values that were larger once', () => {
+  it('keeps buffer limits large enough for values written under a higher size limit', () => {
     const lowered = ['--peer-queue-bytes-max', '200KiB', '--value-bytes-max', '64KiB'];
     expect(limitsOf(valuesOf(lowered))).toMatchObject({
       limits: { peerQueueBytesMax: 32 * 1024 * 1024, valueBytesMax: 64 * 1024 },
@@ -77,7 +77,7 @@ describe('readConfiguration', () => {
     );
   });
 
-  it('refuses what is safe to raise and fatal to lower', () => {
+  it('rejects limits that are dangerously low', () => {
     expect(problemsOf(['--probe', '1ms', '--hold', '0', '--disk-reserve-bytes', '1KiB'])).toEqual([
       `--probe must be at least 50ms, not '1ms'`,
       `--hold must be at least 100ms, not '0'`,
@@ -97,7 +97,7 @@ describe('readConfiguration', () => {
     ]);
   });
 
-  it('takes every limit at its least and at its most, or says what is wrong', () => {
+  it('enforces a minimum for every limit and accepts very large values', () => {
     for (const [key, setting] of Object.entries(limitSettings)) {
       expect(() => setting.parse('0')).toThrow('must be at least');
       const highest = setting.parse(String(Number.MAX_SAFE_INTEGER).slice(0, 12));
@@ -105,13 +105,13 @@ describe('readConfiguration', () => {
     }
   });
 
-  it('says what does not fit together', () => {
+  it('reports limits that are inconsistent with each other', () => {
     const { problems } = limitsOf(valuesOf(['--heartbeat', '2s', '--lease', '100ms']));
     expect(problems).toContain('suspicionMs must be at least twice heartbeatMs');
     expect(problems).toContain('leaseRenewalMs must be at most half of leaseMs');
   });
 
-  it('reads switches and lists', () => {
+  it('parses boolean flags and lists', () => {
     expect(valuesOf([]).restart).toBe(true);
     expect(valuesOf(['--no-restart']).restart).toBe(false);
     expect(valuesOf(['--restart'], { KVORUM_RESTART: 'false' }).restart).toBe(true);
@@ -122,7 +122,7 @@ describe('readConfiguration', () => {
     expect(valuesOf(['--config', 'c'], {}, { c: 'peers: [x, y]' }).peers).toEqual(['X', 'Y']);
   });
 
-  it('says all that is wrong at once, and where it stands', () => {
+  it('reports all errors together, with their sources', () => {
     const files = { 'a.yaml': 'port: many\nnonsense: 1\nzone: {a: 1}\nlease: 1\nleaseMs: 2\n' };
     const environment = { KVORUM_FORMAT: 'xml', KVORUM_HEARTBEAT: 'soon' };
     expect(problemsOf(['--config', 'a.yaml', '--probes-max', '1.5'], environment, files)).toEqual([
@@ -136,7 +136,7 @@ describe('readConfiguration', () => {
     ]);
   });
 
-  it('refuses what it does not know, and what is out of range', () => {
+  it('rejects unknown options and out-of-range values', () => {
     expect(problemsOf(['--prot', '1'])).toEqual([expect.stringMatching(/unknown option '--prot'.*--port/s)]);
     expect(problemsOf(['stray'])).toEqual([expect.stringContaining('too many arguments')]);
     expect(problemsOf(['--port'])).toEqual([expect.stringContaining('argument missing')]);
@@ -155,12 +155,12 @@ describe('readConfiguration', () => {
     expect(problemsOf(['--config', 'l'], {}, { l: 'a: [' })[0]).toContain('cannot be read');
   });
 
-  it('warns of variables that it does not know', () => {
+  it('warns about unknown environment variables', () => {
     const outcome = read([], { KVORUM_PROT: '1', OTHER: '2' });
     expect(outcome).toMatchObject({ warnings: ['KVORUM_PROT is not a setting of this program'] });
   });
 
-  it('explains itself', () => {
+  it('generates help text', () => {
     const outcome = read(['--help']);
     if (outcome.type !== 'help') throw new Error('no help');
     expect(outcome.text).toContain('--no-restart');
@@ -169,7 +169,7 @@ describe('readConfiguration', () => {
     expect(outcome.text).not.toContain('--replacement-delay-ms');
   });
 
-  it('shows the usual settings, and all when asked', () => {
+  it('shows common settings for --help and all settings for --help-all', () => {
     const program = { name: 'kvorum', description: '', usual: ['port'], version: '1.2.3' };
     const textOf = (option: string) => {
       const answer = parseCommandLine(program, settings, [option]);

@@ -1,6 +1,6 @@
 /**
- * Whatever arrives on a stream is cut into the right frames or refused with a WireError; there is no third
- * outcome.
+ * Checks that any input on a connection is either split into the correct frames or rejected with a
+ * `WireError`.
  */
 import { describe, expect, it } from '@jest/globals';
 import fc from 'fast-check';
@@ -12,7 +12,7 @@ import { OutgoingFrames } from '../../../platform/stream/outgoing-frames.js';
 
 const frameBytesMax = 100_000;
 
-/** Cuts bytes at the given places. */
+/** Splits `bytes` at the given offsets. */
 function chunksOf(bytes: Uint8Array, cuts: readonly number[]): Uint8Array[] {
   const places = [...new Set(cuts.map((cut) => cut % (bytes.length + 1)))].sort((a, b) => a - b);
   let from = 0;
@@ -24,7 +24,7 @@ function chunksOf(bytes: Uint8Array, cuts: readonly number[]): Uint8Array[] {
   return chunks;
 }
 
-/** Chunks come as they do from a socket: all in one buffer, each in the place of the one before. */
+/** Parses the chunks through one reused buffer, as a socket delivers them. */
 function parse(chunks: Uint8Array[]): Uint8Array[] {
   const parser = new FrameParser(frameBytesMax);
   const frames: Uint8Array[] = [];
@@ -37,7 +37,7 @@ function parse(chunks: Uint8Array[]): Uint8Array[] {
   return frames;
 }
 
-/** What goes out, copied as a kernel does. */
+/** Returns a copy of the pending output, as a socket write would make. */
 function taken(outgoing: OutgoingFrames): Uint8Array {
   let copy = new Uint8Array(0);
   outgoing.take((bytes) => {
@@ -58,7 +58,7 @@ const payloads = fc.array(fc.uint8Array({ maxLength: 300 }), { maxLength: 20 });
 const cuts = fc.array(fc.nat(), { maxLength: 30 });
 
 describe('FrameParser', () => {
-  it('gives back the frames however the bytes are cut', () => {
+  it('returns the same frames regardless of chunk boundaries', () => {
     fc.assert(
       fc.property(payloads, cuts, (sent, places) => {
         expect(parse(chunksOf(streamOf(sent), places))).toEqual(sent);
@@ -66,7 +66,7 @@ describe('FrameParser', () => {
     );
   });
 
-  it('gives frames memory of their own, which no other frame shares', () => {
+  it('copies each frame into memory that no other frame shares', () => {
     const bytes = streamOf([new Uint8Array(10).fill(7), new Uint8Array(10).fill(8)]);
     const [first, second] = parse([bytes]);
     bytes.fill(0);
@@ -75,7 +75,7 @@ describe('FrameParser', () => {
     expect(second).toEqual(new Uint8Array(10).fill(8));
   });
 
-  it('gives frames or WireError for random and for mutated bytes', () => {
+  it('returns frames or throws WireError for random and mutated input', () => {
     let refused = 0;
     const attempt = (chunks: Uint8Array[]) => {
       try {
@@ -123,20 +123,20 @@ describe('FrameParser', () => {
     expect(refused).toBeGreaterThan(100);
   });
 
-  it('refuses a length over the bound before any of it has come', () => {
+  it('rejects an oversized frame before its payload arrives', () => {
     const parser = new FrameParser(1_000);
     const bytes = Uint8Array.of(...preamble('stream'), 0x7f, 0xff, 0xff, 0xff);
     expect(() => parser.push(bytes, () => true)).toThrow(/over 1000/);
   });
 
-  it('refuses another format version and a stranger', () => {
+  it('rejects another format version and another protocol', () => {
     const other = preamble('stream');
     other[5] = 9;
     expect(() => parse([other])).toThrow(/format 9/);
     expect(() => parse([new TextEncoder().encode('GET / HTTP/1.1\r\n\r\n')])).toThrow(/not a kvorum stream/);
   });
 
-  it('stops when the receiver has had enough', () => {
+  it('stops when the callback returns false', () => {
     const parser = new FrameParser(1_000);
     const seen: number[] = [];
     parser.push(streamOf([Uint8Array.of(1), Uint8Array.of(2), Uint8Array.of(3)]), (payload) => {
@@ -148,7 +148,7 @@ describe('FrameParser', () => {
 });
 
 describe('OutgoingFrames', () => {
-  it('puts the messages of a turn into one frame, and splits what is large', () => {
+  it('batches pending messages into one frame, and splits large batches', () => {
     const outgoing = new OutgoingFrames();
     outgoing.raw(preamble('stream'));
     for (let count = 0; count < 3; count += 1) outgoing.message(u32, count, 100);
@@ -161,7 +161,7 @@ describe('OutgoingFrames', () => {
     expect(found).toBe(2);
   });
 
-  it('leaves bytes alone that are still to be written', () => {
+  it('does not reuse a buffer that is still being written', () => {
     const outgoing = new OutgoingFrames();
     const held: Uint8Array[] = [];
     for (let count = 0; count < 3; count += 1) {
@@ -171,7 +171,7 @@ describe('OutgoingFrames', () => {
     expect(held.map((bytes) => bytes[10])).toEqual([0, 1, 2]);
   });
 
-  it('leaves nothing of a message that cannot be encoded', () => {
+  it('discards the partial output of a message that cannot be encoded', () => {
     const outgoing = new OutgoingFrames();
     outgoing.raw(preamble('stream'));
     expect(() => outgoing.message(u32, -1, 100)).toThrow(WireError);

@@ -6,7 +6,7 @@ import { counter, gauge, histogram, perPartition } from '../../../platform/metri
 import { Metrics } from '../../../platform/metrics/metrics.js';
 
 describe('Distribution', () => {
-  it('counts what is at most a bound, and what is above all', () => {
+  it('counts values in cumulative buckets with inclusive upper bounds', () => {
     const distribution = new Distribution([1, 5]);
     for (const value of [0.5, 1, 3, 5, 6]) distribution.record(value);
     distribution.record(2, 10);
@@ -15,7 +15,7 @@ describe('Distribution', () => {
     expect(distribution.sum).toBe(35.5);
   });
 
-  it('may lie in memory that another thread reads, beside others', () => {
+  it('can be stored at an offset in shared memory', () => {
     const bytes = Distribution.bytesFor([1]);
     const memory = new SharedArrayBuffer(2 * bytes);
     new Distribution([1], memory, bytes).record(0.5);
@@ -25,7 +25,7 @@ describe('Distribution', () => {
 });
 
 describe('Metrics', () => {
-  it('has all series with known labels from the start, with 0', async () => {
+  it('initializes all series with known labels to 0', async () => {
     const metrics = new Metrics();
     const tries = metrics.counter(counter('kvorum_tries_total', 'Tries.', { result: ['good', 'bad'] }));
     metrics.gauge(gauge('kvorum_depth', 'Depth.', { of: ['sea', 'well'] }), () => [[{ of: 'sea' }, 42]]);
@@ -38,7 +38,7 @@ describe('Metrics', () => {
     expect(text).toContain('# TYPE kvorum_drops_total counter\nkvorum_drops_total 7');
   });
 
-  it('reads a histogram from where it was recorded', async () => {
+  it('exports a histogram from its Distribution', async () => {
     const metrics = new Metrics();
     const short = new Distribution([0.1, 1]);
     const declaration = histogram('kvorum_wait_seconds', 'Waits.', [0.1, 1], { kind: ['short', 'long'] });
@@ -62,7 +62,7 @@ describe('Metrics', () => {
     ]);
   });
 
-  it('forgets a series that is gone', async () => {
+  it('drops a series that is no longer reported', async () => {
     const metrics = new Metrics();
     let workers = ['w1', 'w2'];
     metrics.gauge(gauge('kvorum_age', 'Age.', { worker: [] }), () =>
@@ -73,7 +73,7 @@ describe('Metrics', () => {
     expect(await metrics.text()).not.toContain('w2');
   });
 
-  it('has series for each partition only if they are asked for', async () => {
+  it('exports per-partition series only if they are enabled', async () => {
     const declaration = perPartition(gauge('kvorum_partition_size', 'Size.'));
     const read = () => [[{ partition: '7' }, 3] as const];
     for (const asked of [false, true]) {
@@ -87,8 +87,8 @@ describe('Metrics', () => {
 describe.each([
   ['worker', workerDeclarations],
   ['controller', controllerDeclarations],
-])('the declarations of the %s', (_program, declarations) => {
-  it('name each metric once, as Prometheus wants names', () => {
+])('the metric declarations of the %s', (_program, declarations) => {
+  it('have unique names that follow the Prometheus conventions', () => {
     const names = declarations.map(({ name }) => name);
     expect(new Set(names).size).toBe(names.length);
     for (const { name, type } of declarations) {
@@ -98,12 +98,12 @@ describe.each([
     }
   });
 
-  it('say in a sentence what each is', () => {
+  it('have a full sentence as help text', () => {
     for (const { name, help } of declarations)
       expect([name, help]).toEqual([name, expect.stringMatching(/^.{20,}\.$/)]);
   });
 
-  it('have buckets that rise', () => {
+  it('have ascending histogram buckets', () => {
     for (const declaration of declarations) {
       if (declaration.type !== 'histogram') continue;
       expect([...declaration.buckets]).toEqual([...declaration.buckets].sort((a, b) => a - b));

@@ -1,4 +1,4 @@
-/** The small parts of the platform that both programs stand on. */
+/** Tests small platform utilities that the worker and the controller share. */
 import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
@@ -19,18 +19,18 @@ function linesLogger(): { logger: Logger; lines: Record<string, unknown>[] } {
 }
 
 describe('crc32', () => {
-  it('is the one that everybody calls CRC-32', () => {
+  it('matches the standard CRC-32 check value', () => {
     expect(crc32(new TextEncoder().encode('123456789'))).toBe(0xcbf43926);
   });
 });
 
-/** Turns of the event loop. */
+/** Waits for `count` event loop iterations. */
 async function looks(count: number): Promise<void> {
   for (let look = 0; look < count; look += 1) await new Promise((resolve) => setImmediate(resolve));
 }
 
 describe('EndOfTick', () => {
-  it('runs work before flushes, and work that work defers in the same turn', async () => {
+  it('runs deferred work, including nested work, before flushes', async () => {
     const endOfTick = new EndOfTick();
     const order: string[] = [];
     endOfTick.flush(() => order.push('flush'));
@@ -43,7 +43,7 @@ describe('EndOfTick', () => {
     expect(order).toEqual(['work', 'more work', 'flush']);
   });
 
-  it('runs what may take a moment when all else is flushed, and flushes what that leads to', async () => {
+  it('runs last callbacks after all flushes, and then flushes their output', async () => {
     const endOfTick = new EndOfTick();
     const order: string[] = [];
     endOfTick.last(() => {
@@ -60,7 +60,7 @@ describe('EndOfTick', () => {
     expect(order.slice(5)).toEqual(['last of last']);
   });
 
-  it('gives the world its turn when work never ends', async () => {
+  it('yields to the event loop when work keeps deferring more work', async () => {
     const endOfTick = new EndOfTick();
     let runs = 0;
     const again = () => {
@@ -74,7 +74,7 @@ describe('EndOfTick', () => {
     while (runs < 1_000) await looks(1);
   });
 
-  it('is put off while sockets have more to read, but not for ever', async () => {
+  it('is postponed while sockets have more data, up to a limit', async () => {
     const endOfTick = new EndOfTick();
     const ended: string[] = [];
     endOfTick.flush(() => ended.push('first'));
@@ -96,7 +96,7 @@ describe('EndOfTick', () => {
 });
 
 describe('ThreadClock', () => {
-  it('leaves out what the kernel says the thread has waited for a core', () => {
+  it('excludes the time that the thread spent waiting for a CPU', () => {
     const folder = mkdtempSync(path.join(tmpdir(), 'kvorum-clock-'));
     try {
       const books = path.join(folder, 'schedstat');
@@ -112,14 +112,14 @@ describe('ThreadClock', () => {
     }
   });
 
-  it('is like any other where the kernel keeps no books', () => {
+  it('falls back to the monotonic clock without scheduler statistics', () => {
     const before = performance.now();
     const now = new ThreadClock('/nowhere').now();
     expect(now).toBeGreaterThanOrEqual(before);
     expect(now).toBeLessThanOrEqual(performance.now());
   });
 
-  it('reads the books of its own thread, not those of the process', async () => {
+  it('reads the scheduler statistics of its own thread, not of the process', async () => {
     if (!existsSync('/proc/thread-self/schedstat')) return;
     const clockFile = new URL('../../../platform/time/thread-clock.js', import.meta.url).href;
     const thread = new Worker(
@@ -142,7 +142,7 @@ describe('ThreadClock', () => {
 });
 
 describe('createLogger', () => {
-  it('writes one JSON object per line, message constant and data in fields', () => {
+  it('writes one JSON object per line, with a constant message and data in fields', () => {
     const { logger, lines } = linesLogger();
     logger.with({ partition: 3 }).warn('stream closed', { reason: 'silent' });
     logger.debug('not shown');
@@ -157,7 +157,7 @@ describe('createLogger', () => {
     ]);
   });
 
-  it('writes readable lines', () => {
+  it('writes human-readable lines in the pretty format', () => {
     const lines: string[] = [];
     const write = (line: string) => lines.push(line);
     const logger = createLogger({ level: 'info', format: 'pretty', fields: { name: 'worker-1' }, write });
@@ -169,7 +169,7 @@ describe('createLogger', () => {
 });
 
 describe('Shutdown', () => {
-  it('runs the steps in order, past those that fail or hang', async () => {
+  it('runs the steps in order, continuing past those that fail or time out', async () => {
     const { logger, lines } = linesLogger();
     const done: string[] = [];
     const shutdown = new Shutdown(logger, (code) => done.push(`exit ${code}`));
@@ -192,7 +192,7 @@ describe('Shutdown', () => {
     ]);
   });
 
-  it('ends at once when asked again', async () => {
+  it('exits immediately on a later second signal', async () => {
     const { logger } = linesLogger();
     const codes: number[] = [];
     let now = 0;

@@ -3,7 +3,7 @@ import fc from 'fast-check';
 import { readableJson } from '../../../platform/http/readable-json.js';
 
 describe('JSON for a terminal', () => {
-  it('has a line for each member, and for each object in a list', () => {
+  it('puts each member, and each object in an array, on its own line', () => {
     const workers = [
       { id: 'worker-1', url: 'http://127.0.0.1:7401' },
       { id: 'worker-2', replicas: [1, 2] },
@@ -20,12 +20,12 @@ describe('JSON for a terminal', () => {
 `);
   });
 
-  it('is one line where that is short', () => {
+  it('uses a single line for short values', () => {
     expect(readableJson({ status: 'ok' })).toBe('{"status":"ok"}\n');
     expect(readableJson({})).toBe('{}\n');
   });
 
-  it('means what JSON.stringify would write', () => {
+  it('is equivalent to the output of JSON.stringify', () => {
     const withoutNull = (_name: string, value: unknown) => value ?? undefined;
     fc.assert(
       fc.property(fc.dictionary(fc.string(), fc.jsonValue()), (value) => {

@@ -8,7 +8,7 @@ const trace = '0af7651916cd43dd8448eb211c80319c';
 const span = 'b7ad6b7169203331';
 
 describe('a traceparent', () => {
-  it.each([`00-${trace}-${span}-01`, `00-${trace}-${span}-00`])('%s is one', (text) => {
+  it.each([`00-${trace}-${span}-01`, `00-${trace}-${span}-00`])('%s is valid', (text) => {
     expect(isTraceparent(text)).toBe(true);
   });
 
@@ -20,17 +20,17 @@ describe('a traceparent', () => {
     `00-${trace}-${'0'.repeat(16)}-01`,
     `00-${trace.toUpperCase()}-${span}-01`,
     `00-${trace}-${span}-01-more`,
-  ])('"%s" is none', (text) => {
+  ])('"%s" is invalid', (text) => {
     expect(isTraceparent(text)).toBe(false);
   });
 });
 
-describe('without an address to send spans to', () => {
-  it('there is no tracer', async () => {
+describe('without a trace endpoint', () => {
+  it('no tracer is created', async () => {
     expect(await startTracer({ endpoint: null, ratio: 1, service: 's', instance: 'i' })).toBeNull();
   });
 
-  it('the library is not loaded; with one it is', () => {
+  it('OpenTelemetry is not loaded, unlike with an endpoint', () => {
     const module = path.resolve(import.meta.dirname, '../../../platform/traces/start-tracer.js');
     const program = `
       import { createRequire } from 'node:module';

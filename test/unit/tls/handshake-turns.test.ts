@@ -12,7 +12,7 @@ function turns() {
   return { timers, begun, take, taking };
 }
 
-it('begins four handshakes in 10 ms, however many want one, and none twice', () => {
+it('starts at most four handshakes per 10 ms, each exactly once', () => {
   const { timers, begun, take } = turns();
   take(10);
   expect(begun).toEqual([0, 0, 0, 0]);
@@ -22,7 +22,7 @@ it('begins four handshakes in 10 ms, however many want one, and none twice', () 
   expect(timers.count).toBe(0);
 });
 
-it('spends no turn on those who have left', () => {
+it('spends no slot on connections that have closed', () => {
   const { timers, begun, take, taking } = turns();
   take(4);
   const gone = Array.from({ length: 10_000 }, () => taking.take(() => begun.push(-1)));
@@ -32,7 +32,7 @@ it('spends no turn on those who have left', () => {
   expect(begun).toEqual([0, 0, 0, 0, 10]);
 });
 
-it('lets nobody wait where there is no crowd', () => {
+it('does not delay handshakes under light load', () => {
   const { timers, begun, take } = turns();
   for (let round = 0; round < 3; round += 1) {
     take(2);

@@ -8,8 +8,8 @@ const names = ['kv.shop', '*.kv-worker.shop', 'localhost', '127.0.0.1', '::1', '
 const authority = newAuthority('Kvorum shop/kv', now);
 const server = issue(authority, names, now);
 
-describe('a certificate authority of a store', () => {
-  it('signs certificates that Node takes for what they say', () => {
+describe('the built-in certificate authority', () => {
+  it('issues certificates that Node.js verifies for the requested names', () => {
     const [ca, known] = [new X509Certificate(authority.cert), new X509Certificate(server.cert)];
     expect([ca.ca, known.ca]).toEqual([true, false]);
     expect(known.checkIssued(ca)).toBe(true);
@@ -24,14 +24,14 @@ describe('a certificate authority of a store', () => {
     expect(known.checkHost('kv.other')).toBeUndefined();
   });
 
-  it('signs for a year, and is believed for ten, beyond 2050 too', () => {
+  it('is valid for ten years, even past 2050, and issues certificates for one year', () => {
     const days = (pem: string) => Math.round((Date.parse(new X509Certificate(pem).validTo) - now) / dayMs);
     expect([days(server.cert), days(authority.cert)]).toEqual([365, 3_650]);
     const late = newAuthority('late', Date.parse('2045-01-01T00:00:00Z'));
     expect(new X509Certificate(late.cert).validTo).toContain('2054');
   });
 
-  it('knows which of them are good for a while yet', () => {
+  it('detects certificates that are invalid or due for renewal', () => {
     const later = (days: number) => now + days * dayMs;
     expect(isGood(server, authority, names, later(240))).toBe(true);
     expect(isGood(server, authority, names, later(245))).toBe(false);

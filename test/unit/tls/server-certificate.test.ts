@@ -1,4 +1,6 @@
-/** Which certificates replace the one in use, and what is reported about the others. */
+/**
+ * Tests certificate reloading: which certificates replace the active one, and how the others are reported.
+ */
 import { generateKeyPairSync } from 'node:crypto';
 import { rmSync } from 'node:fs';
 import { afterAll, beforeEach, expect, it } from '@jest/globals';

@@ -4,7 +4,7 @@ import { tlsModeOf, tlsProblems, tlsSettings } from '../../../platform/configura
 
 const files = ['--tls-cert', 'a.crt', '--tls-key', 'a.key'];
 
-/** The mode, or what is wrong. */
+/** Parses the arguments and returns the TLS mode or the error message. */
 function read(...commandArguments: string[]): string {
   const program = { name: 'test', description: '' };
   const read = readConfiguration(program, tlsSettings, {
@@ -23,7 +23,7 @@ it.each([
   [['--tls', 'optional', ...files], 'optional'],
   [['--tls', 'none', ...files], 'none'],
   [['--tls', 'none'], 'none'],
-])('%j means %s', (commandArguments, mode) => {
+])('%j selects the mode %s', (commandArguments, mode) => {
   expect(read(...commandArguments)).toBe(mode);
 });
 
@@ -31,6 +31,6 @@ it.each([
   [['--tls'], /needs --tls-cert and --tls-key/],
   [files.slice(0, 2), /go together/],
   [['--tls', 'off'], /must be one of none, optional, required/],
-])('%j is refused', (commandArguments, reason) => {
+])('%j is rejected', (commandArguments, reason) => {
   expect(read(...commandArguments)).toMatch(reason);
 });

@@ -1,17 +1,20 @@
 /**
- * When an alert has to fire and when not, as series and a moment. Values are in promtool's notation: `0+6x20`
- * starts at 0, grows by 6 each minute, and has 20 values more.
+ * Types and helpers for alert test cases, which consist of input series and an evaluation time. Values use
+ * promtool's notation: `0+6x20` starts at 0 and is followed by 20 more samples, each 6 higher, one per
+ * minute.
  */
 
 export interface Case {
-  /** Value after value, a minute apart, by series. */
+  /** Samples by series, one minute apart. */
   series: Readonly<Record<string, string>>;
-  /** The moment, counted from the first value. */
+  /** Evaluation time, relative to the first sample. */
   at: string;
 }
 
 export interface FiringCase extends Case {
-  /** Of the alert, besides the severity; `place` is added to them unless `nowhere`. */
+  /**
+   * Expected alert labels other than the severity. The labels in `place` are added unless `nowhere` is set.
+   */
   labels?: Readonly<Record<string, string>>;
   nowhere?: boolean;
   summary: string;
@@ -20,29 +23,33 @@ export interface FiringCase extends Case {
 
 export interface AlertCases {
   fires: FiringCase;
-  /** As near to firing as it gets. */
+  /** A near miss that must not fire the alert. */
   silent: Case;
 }
 
+/** Labels that identify the test cluster. */
 export const place = { namespace: 'shop', cluster: 'kv' };
 
-/** Names a series of the cluster. */
+/** Returns the name of a series of the test cluster, including its labels. */
 export function of(metric: string, labels: Readonly<Record<string, string>> = {}): string {
   const all = Object.entries({ ...place, ...labels }).map(([name, value]) => `${name}="${value}"`);
   return `${metric}{${all.join(',')}}`;
 }
 
-/** The same value for two hours; with `minutes`, then no more. */
+/** Returns a constant series that lasts `minutes`, by default two hours. */
 export function steady(value: number, minutes = 120): string {
   return `${value}+0x${minutes}`;
 }
 
-/** Grows by `step` each minute for two hours. */
+/** Returns a series that grows by `step` per minute for `minutes`, by default two hours. */
 export function growing(step: number, minutes = 120): string {
   return `0+${step}x${minutes}`;
 }
 
-/** A histogram of one observation a second of which `share` took up to `below` and the rest up to `above`. */
+/**
+ * Returns histogram series with one observation per second, of which the fraction `share` is at most `below`
+ * and the rest at most `above`.
+ */
 export function observed(
   histogram: string,
   { below, above, share, labels = {} }: { below: number; above: number; share: number; labels?: object },

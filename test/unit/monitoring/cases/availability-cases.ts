@@ -1,4 +1,4 @@
-/** Is it up? */
+/** Test cases for the availability alerts. */
 import { growing, of, steady } from './alert-case.js';
 import type { AlertCases } from './alert-case.js';
 
@@ -37,7 +37,7 @@ export const availabilityCases: Record<string, AlertCases> = {
   },
   KvorumWorkerDown: {
     fires: {
-      // Of two operators the one that waits knows of no worker.
+      // Only the active operator exports worker heartbeats. The standby has none.
       series: { [heartbeat('kv-operator-1')]: '0 30 90 150' },
       at: '3m',
       labels: { worker: 'kv-worker-2' },
@@ -66,7 +66,7 @@ export const availabilityCases: Record<string, AlertCases> = {
       description:
         'The controller hears of kv-worker-2, but these two have no stream: the network keeps them apart.',
     },
-    // The peer is down: that is another alert.
+    // The peer is down, which a different alert covers.
     silent: { series: { [peer]: steady(0), [heartbeat('kv-operator-1')]: steady(60) }, at: '6m' },
   },
   KvorumNotScraped: {

@@ -1,4 +1,4 @@
-/** Does it repair itself? */
+/** Test cases for the controller and operator alerts. */
 import { growing, observed, of, steady } from './alert-case.js';
 import type { AlertCases } from './alert-case.js';
 
@@ -111,7 +111,7 @@ export const controlCases: Record<string, AlertCases> = {
       summary: 'kv-worker-0 of shop/kv does not hear of new rings',
       description: 'It knows version 40, which was replaced more than 2 minutes ago.',
     },
-    // A minute behind all the time, as when a lot is moved.
+    // Constantly one minute behind, as during a large rebalance.
     silent: { series: { [known]: '39+1x30', [newest]: '40+1x30' }, at: '20m' },
   },
   KvorumRingStoreFailing: {

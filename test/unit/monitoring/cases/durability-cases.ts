@@ -1,4 +1,4 @@
-/** Is data safe? */
+/** Test cases for the durability and backup alerts. */
 import { growing, of, steady } from './alert-case.js';
 import type { AlertCases } from './alert-case.js';
 
@@ -35,7 +35,7 @@ export const durabilityCases: Record<string, AlertCases> = {
       description:
         '256 partitions are kept by one or two workers: the loss of one costs their data, or all writes to them.',
     },
-    // Copies are being made.
+    // Replicas are being added.
     silent: { series: { [fewCopies]: '256-20x12 0x10' }, at: '16m' },
   },
   KvorumRepairStalled: {

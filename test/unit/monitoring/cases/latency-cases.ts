@@ -1,4 +1,4 @@
-/** Is it fast? */
+/** Test cases for the latency alerts. */
 import { growing, observed, of, steady } from './alert-case.js';
 import type { AlertCases } from './alert-case.js';
 

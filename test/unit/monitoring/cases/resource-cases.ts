@@ -1,4 +1,4 @@
-/** Will it last? */
+/** Test cases for the resource alerts: disks, certificates, configuration and file descriptors. */
 import { of, steady } from './alert-case.js';
 import type { AlertCases } from './alert-case.js';
 
@@ -35,7 +35,7 @@ export const resourceCases: Record<string, AlertCases> = {
   },
   KvorumDiskFillsSoon: {
     fires: {
-      // 1 of 10,000 a minute: what is left lasts for about three days.
+      // The disk fills by 0.01% per minute, so the remaining space lasts about three days.
       series: { [free]: '4900-1x500', [size]: steady(10_000, 500) },
       at: '420m',
       labels: worker,
