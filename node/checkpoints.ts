@@ -1,5 +1,6 @@
 /**
- * Checkpoints of the table let the log be cut: every few seconds, if something was applied since the last.
+ * Schedules table checkpoints, which allow the log to be compacted. One runs every few seconds if entries
+ * were applied since the last.
  */
 import type { AppliedPosition, Clock, Table } from './ports.js';
 
@@ -8,7 +9,7 @@ const everyMs = 2_000;
 export class Checkpoints {
   private notBefore = 0;
   private running = false;
-  /** Something was applied since the last checkpoint began. */
+  /** True if entries were applied since the last checkpoint started. */
   private isWanted = false;
 
   constructor(
@@ -26,11 +27,14 @@ export class Checkpoints {
   }
 
   /**
-   * To be called in every tick. `isFinishing`: memory is letting go of a batch, step by step; the answer
-   * would be cut short between two steps, and nothing asked for another.
+   * Starts a checkpoint if one is due. Called on every tick.
+   *
+   * @param isFinishing - True while an applied batch is being released from memory. No checkpoint starts
+   *   then: its positions would be capped at the part released so far, and nothing would trigger another one.
    */
   tick(isFinishing: boolean, isDiskFull: boolean): void {
-    // Without room the table answers with the one before, and what the log holds is in the way.
+    // On a full disk, a checkpoint may only return the previous positions. Keep trying, because compacting
+    // the log frees space.
     const isWanted = (this.isWanted || isDiskFull) && !isFinishing;
     if (this.running || !isWanted || this.clock.now() < this.notBefore) return;
     this.running = true;

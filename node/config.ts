@@ -1,4 +1,4 @@
-/** The worker's settings. */
+/** Defines and validates the worker's settings. */
 import { accessSettings } from '../platform/configuration/access-settings.js';
 import { backupIdentitySetting } from '../platform/configuration/backup-identity-setting.js';
 import { limitSettings, limitsOf } from '../platform/configuration/limit-settings.js';
@@ -100,7 +100,7 @@ const program = {
   description: 'A worker of a Kvorum cluster: stores and serves keys.',
 };
 
-/** What is wrong with these values, in sentences. */
+/** Validates the settings. Returns one message per problem. */
 export function workerProblems(values: WorkerValues): string[] {
   const problems = [...limitsOf(values).problems, ...keyProblems(values), ...tlsProblems(values)];
   const required = { '--id': values.id, '--cluster-id': values.clusterId, '--data-dir': values.dataDir };
@@ -113,7 +113,7 @@ export function workerProblems(values: WorkerValues): string[] {
   return problems;
 }
 
-/** Ends the process if the settings cannot be used. */
+/** Reads the worker's configuration. Exits the process if it is invalid. */
 export function readWorkerConfiguration(): WorkerConfiguration {
   const { values, warnings } = readSettings(program, workerSettings, workerProblems);
   const { id, clusterId, dataDir } = values;

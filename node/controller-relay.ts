@@ -1,6 +1,6 @@
 /**
- * The streams from controllers, and the way through another worker for a controller that does not reach this
- * one: a link of that kind is named after the worker and the controller.
+ * Relays messages for controllers that cannot reach a worker directly and go through another worker instead.
+ * A relayed link is identified by the names of the intermediate worker and the controller.
  */
 import { controlRequestCodec, workerReportCodec } from '../core/protocol/control-message.js';
 import type { ControlRequest, ControlRequestOf, WorkerReport } from '../core/protocol/control-message.js';
@@ -9,13 +9,13 @@ import { decode, encode, WireError } from '../core/protocol/wire.js';
 import type { WorkerId } from '../core/ring/ring-record.js';
 import type { WorkerOptions } from './ports.js';
 
-/** Links of controllers that speak through another worker begin with this. */
+/** Prefix of the controller name on a relayed link. */
 const relayed = 'through ';
 
 export class ControllerRelay {
   constructor(
     private readonly options: WorkerOptions,
-    /** Takes a request to this worker. */
+    /** Handles a request that is addressed to this worker. */
     private readonly take: (controller: string, request: ControlRequest) => void,
   ) {}
 
@@ -26,12 +26,15 @@ export class ControllerRelay {
     this.options.peers.send(via, { type: 'relay', controller: name, towards: 'controller', payload });
   }
 
-  /** A controller asks for its request to be brought to another worker. */
+  /** Forwards a controller's request to another worker. */
   forward(controller: string, { worker, payload }: ControlRequestOf<'relay'>): void {
     this.options.peers.send(worker, { type: 'relay', controller, towards: 'worker', payload });
   }
 
-  /** Another worker brings a request to this one, or an answer for a controller that this one reaches. */
+  /**
+   * Handles a relayed message: a request for this worker, or a report for a controller that is connected to
+   * it.
+   */
   relay(peer: WorkerId, message: PeerMessageOf<'relay'>): void {
     const { controller, payload } = message;
     if (message.towards === 'controller') {

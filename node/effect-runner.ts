@@ -1,6 +1,6 @@
 /**
- * Runs the effects of the replica machine on the ports, in list order. Commands of the log that one step
- * leaves behind are submitted together, so that one transaction takes them all.
+ * Executes the effects of the replica state machine on the ports, in order. The log commands of one step are
+ * submitted together, so that they share one transaction.
  */
 import type { WorkerReport } from '../core/protocol/control-message.js';
 import type { LogCommand, LogResult } from '../core/protocol/log-command.js';
@@ -8,12 +8,12 @@ import type { Effect } from '../core/replication/state/effect.js';
 import type { WorkerOptions } from './ports.js';
 
 export interface EffectHandlers {
-  /** Takes the answer to an effect back to the machine. */
+  /** Passes the completion of an effect back to the state machine. */
   resume: (continuation: () => void) => void;
-  /** The end of this tick of the event loop, if the machine asked for it. */
+  /** Runs at the end of the event loop iteration if the state machine requested a flush. */
   flush: () => void;
   report: (controller: string, report: WorkerReport) => void;
-  /** The table took something: a checkpoint lets the log be cut. */
+  /** Called after a batch was applied to the table, so that a checkpoint can be scheduled. */
   applied: () => void;
 }
 
@@ -27,7 +27,7 @@ export class EffectRunner {
   private running = false;
   private commands: LogCommand[] = [];
   private commandsDone: ((result: LogResult) => void)[] = [];
-  /** Nothing is done any more, whatever still arrives. */
+  /** Once true, no further effects are executed. */
   ended = false;
 
   constructor(
@@ -36,8 +36,8 @@ export class EffectRunner {
   ) {}
 
   /**
-   * False if a callback of an effect called it: what it leaves behind runs after the effects that are
-   * waiting.
+   * Executes effects. Returns false if called from an effect's callback; the new effects then run after those
+   * already queued.
    */
   run(effects: Effect[]): boolean {
     if (this.running) {

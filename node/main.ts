@@ -1,6 +1,7 @@
 /**
- * The worker as a process: settings, store, streams, the interface for clients, and an orderly end. The one
- * place that names adapters.
+ * Entry point of the worker process. Reads the settings, opens the local store, starts the peer connections
+ * and the client API, and shuts down gracefully. This is the composition root: the only module that selects
+ * the adapters for the ports.
  */
 import { readWorkerConfiguration } from './config.js';
 import { gateOf } from './api/access/gate-of.js';
@@ -70,14 +71,19 @@ import type { ClusterKeys } from '../platform/stream/cluster-keys.js';
 import type { Api } from './api/api.js';
 import type { Store } from './storage/open-store.js';
 
-/** Large values go to slow clients meanwhile. */
+/**
+ * Time allowed at shutdown for finishing responses, such as large values to slow clients, in milliseconds.
+ */
 const answerTimeoutMs = 10_000;
 const closeTimeoutMs = 10_000;
 const stepTimeoutMs = 1_000;
 const handoverPollMs = 20;
-/** Of the event loop, in which peers that did not know yet are told where to ask. */
+/** Number of extra event loop iterations at shutdown, in which peers with an outdated ring are redirected. */
 const lastTurns = 20;
-/** An idle worker ticks so many times as rarely: each half heartbeat. A message of a controller wakes it. */
+/**
+ * An idle worker ticks this many times less often, which by default is twice per heartbeat. A controller
+ * message wakes it.
+ */
 const idleTicks = 5;
 
 const heldTexts = {
@@ -91,10 +97,10 @@ const logged = newLogCounts();
 const { logLevel: level, logFormat: format } = values;
 const logger = createLogger({ level, format, fields: { name: id }, counts: logged });
 endOnFailure(logger);
-// Read by the processes that make backups, and restore them.
+// Read by the child processes that create and restore backups.
 if (values.backupCredentials !== '') process.env[credentialsVariable] = values.backupCredentials;
 passIdentityOn(values.backupIdentity);
-/** What the cluster says of who may do what, unless a file does. */
+/** Stores the access policy that the cluster distributes. Undefined if the policy comes from a file. */
 const keptAccess = values.access === '' ? new AccessStore(configuration.dataDir, logger) : undefined;
 const rejected = new RejectedConfiguration();
 try {
@@ -200,7 +206,7 @@ interface Parts {
   controllers: TcpControllers;
   restorer: StoreRestorer;
   tracer: Tracer | null;
-  /** How processes of the cluster speak with each other. */
+  /** The cluster keys that secure communication between processes. */
   keys: ClusterKeys;
 }
 
@@ -275,7 +281,8 @@ async function serve(
 }
 
 /**
- * Opens the store; one that has lost something is put aside, and a new one is begun that will be filled anew.
+ * Opens the local store. If it has lost data, quarantines it and creates an empty one, which is then rebuilt
+ * from peers.
  */
 async function openOwnStore(
   { clusterId, dataDir }: WorkerConfiguration,
@@ -314,17 +321,18 @@ async function openOwnStore(
   }
 }
 
-/** What could not be deleted is still seen, and ordered again. */
+/** Deletes quarantined files. On failure they are still reported, so the controller repeats the command. */
 async function deleteAside(number: number): Promise<void> {
   await deletePutAside(configuration.dataDir, number).catch((error: unknown) =>
     logger.warn('files put aside are not deleted', { number, ...describeFailure(error) }),
   );
 }
 
-/** The worker found that it must not go on with this store. Whoever started the process starts it again. */
+/** Quarantines the local store and exits. The supervisor restarts the process. */
 async function endStore(store: Store, reason: string, word: AsideWord): Promise<never> {
   logger.error('the worker must end', { reason });
-  // A disk that is full fails the last checkpoint; the files are not needed any more, except by a person.
+  // The final checkpoint fails on a full disk. That is acceptable, because the files are needed only for
+  // manual review.
   await store.close().catch((error: unknown) => logger.warn('store not closed', describeFailure(error)));
   const { dataDir, clusterId } = configuration;
   logger.error('store put aside', { files: putStoreAside(dataDir, clusterId, id, word) });
@@ -343,13 +351,13 @@ function stopInOrder(
     onLeave();
     api.leave();
     worker.leave();
-    // Until the ring says so: one that merely stopped serving is still needed as a voter while its successor
-    // is chosen.
+    // Wait until the ring lists other primaries. A worker that has only stopped serving is still needed as a
+    // voter while its successor is selected.
     while (handOver && isPrimaryOfAny(worker.ring())) await pause(handoverPollMs);
   });
   shutdown.addStep('go on answering', values.lingerMs + stepTimeoutMs, async () => {
     await pause(handOver ? values.lingerMs : 0);
-    // This process may have been kept from running: what has arrived meanwhile is read after a timer.
+    // If the process was starved of CPU, the timer above can fire before pending requests have been read.
     for (let turn = 0; turn < lastTurns; turn += 1) await pause(1);
   });
   let apiClosed: Promise<void> | undefined;
@@ -366,7 +374,7 @@ function stopInOrder(
   shutdown.addStep('close the store', closeTimeoutMs, () => store.close());
   if (tracer !== null) shutdown.addStep('send the last spans', stepTimeoutMs, () => tracer.close());
   const stop = (reason: string) => void shutdown.stop(reason, 0);
-  // All are going: there is nobody to hand anything over to.
+  // The whole cluster is stopping, so no worker can take over.
   const stopAll = (reason: string) => {
     handOver = false;
     if (!shutdown.isStopping) stop(reason);

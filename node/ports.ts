@@ -1,7 +1,8 @@
 /**
- * The world as a worker needs it. Programs give real adapters, the simulator its own; nothing above these
- * ports reads a clock, a disk, a socket or a random number. Calls that answer later take a callback: it is
- * called exactly once, never before the call has returned.
+ * The interfaces (ports) through which a worker performs I/O. The real process and the simulator supply
+ * different adapters; code above these ports accesses no clock, disk, socket or random source directly.
+ * Asynchronous calls take a callback, which is called exactly once and, unless stated otherwise, never
+ * synchronously.
  */
 import type { RestoreOrder, RestoreState } from '../core/backup/restore-message.js';
 import type { BackupOrder } from '../core/backup/backup-message.js';
@@ -40,18 +41,21 @@ export interface Timers {
   after(delayMs: number, run: () => void): () => void;
 }
 
-/** The append-only log file. Everything passes its one writer in the order of the calls. */
+/** The replication log on disk. A single writer executes all commands in submission order. */
 export interface Log {
-  /** Results come when all commands are durable, in order. An I/O error ends the process instead. */
+  /**
+   * Executes commands, and calls `done` with their results in order once all are durable. An I/O error exits
+   * the process instead.
+   */
   submit(commands: LogCommand[], done: (results: LogResult[]) => void): void;
   /**
-   * Entries of a partition from `fromSeq` on, at most `bytesMax` bytes but at least one if it is there; empty
-   * if `fromSeq` is not in the log on disk. Reads see everything durable.
+   * Reads a partition's entries starting at `fromSeq`, up to `bytesMax` bytes but at least one entry. The
+   * result is empty if `fromSeq` is not in the log on disk. Reads see all durable entries.
    */
   read(partition: number, fromSeq: number, bytesMax: number, done: (entries: Entry[]) => void): void;
   /**
-   * Grows with every durable transaction that adds entries or changes a promise, over all runs: an older
-   * image of the same file has a lower one.
+   * The position of the local store. It increases with every durable transaction that adds entries or changes
+   * a promise, across all boots, so a rolled-back file has a lower position.
    */
   readonly position: number;
 }
@@ -63,33 +67,41 @@ export interface AppliedPosition {
   seq: number;
 }
 
-/** The key-value table: committed entries only, applied behind. */
+/** The key-value table. It contains only committed entries, which are applied asynchronously. */
 export interface Table {
-  /** Synchronous, from a connection of its own. `corrupt`: the row's checksum differs. */
+  /**
+   * Reads a row synchronously on a dedicated connection. Returns null if there is none, or `corrupt` on a
+   * checksum mismatch.
+   */
   get(partition: number, key: Uint8Array): Row | null | 'corrupt';
-  /** Whether there is a row: from the index alone, which costs half of `get` and proves no checksum. */
+  /**
+   * Returns whether a row exists. It reads only the index, which costs half as much as `get` and verifies no
+   * checksum.
+   */
   has(partition: number, key: Uint8Array): boolean | 'corrupt';
-  /** Of the value, without reading it; 0 if there is no row, or none that can be read. */
+  /** Returns the size of a value without reading it, or 0 if the row is missing or unreadable. */
   valueBytes(partition: number, key: Uint8Array): number;
-  /** As one view of the table shows it. `corrupt`: the checksum of a row in it differs. */
+  /** Reads a range in one read transaction. Returns `corrupt` if a row fails its checksum. */
   readRange(partition: number, read: RangeRead): TableRange | 'corrupt';
   /** Returns the newest idempotency record that has the same scope as `recordId`. */
   getReply(partition: number, recordId: string): RememberedReply | null;
   /**
-   * Applies entries that follow what is applied; `done` when reads see them (not yet synced). `full`: no
-   * room, nothing done. `dataFormat`: the newest that the ring allows in the file.
+   * Applies entries that directly follow the applied position. `done` is called when reads see them, before
+   * they are synced to disk. `full` means that there was no space and nothing was applied.
+   *
+   * @param dataFormat - The highest data format that the ring allows in the file.
    */
   apply(
     batches: { partition: number; entries: readonly Entry[] }[],
     dataFormat: number,
     done: (outcome: 'applied' | 'full') => void,
   ): void;
-  /** Makes the table durable; answers what a restart is certain to find applied. */
+  /** Makes the table durable, and returns the applied positions that are guaranteed to survive a restart. */
   checkpoint(done: (synced: AppliedPosition[]) => void): void;
 
-  /** Opens a consistent view of one partition; at most a few at once. */
+  /** Opens a consistent snapshot of one partition. Only a few may be open at a time. */
   openCopy(partition: number, done: (copy: { handle: number; atSeq: number }) => void): void;
-  /** The next rows, packed, about `bytesMax`; in order, `last` with the last of them. */
+  /** Reads the next encoded rows of a snapshot, about `bytesMax` bytes. `last` is set on the final chunk. */
   readCopy(
     handle: number,
     bytesMax: number,
@@ -98,7 +110,8 @@ export interface Table {
   closeCopy(handle: number): void;
 
   /**
-   * Stages rows beside the old table; chunk 0 starts anew. With `last` the stage is durable before `done`.
+   * Stages a snapshot chunk alongside the existing rows. Chunk 0 discards any earlier staged rows. With
+   * `last`, the snapshot is durable before `done` is called.
    */
   stage(
     partition: number,
@@ -106,40 +119,43 @@ export interface Table {
     done: (outcome: 'staged' | 'full' | 'malformed') => void,
   ): void;
   /**
-   * After the log has switched to the copy: the stage becomes the partition's table, durably. Answers the log
-   * time of its newest entry.
+   * Durably replaces the partition's rows with the staged snapshot, and returns the log time of its latest
+   * entry. The log must already have switched to the snapshot.
    */
   installCopy(partition: number, stageNumber: number, done: (logTime: number) => void): void;
-  /** Removes everything that the table holds of a partition, stages too. */
+  /** Deletes all data of a partition from the table, including staged snapshots. */
   drop(partition: number, done: () => void): void;
 }
 
-/** Where the document of who may do what is kept, and who lets clients in by it. */
+/** Persists the access policy and passes it to the authorizer. */
 export interface AccessKeeper {
-  /** What was there when the process started; null if nothing, or nothing that can be used. */
+  /** The policy found on disk at startup, or null if it is missing or unusable. */
   readonly found: AccessCopy | null;
-  /** Makes it durable, as far as the disk lets it. False: it is not what its hash says; nothing is done. */
+  /**
+   * Persists a policy, on a best-effort basis if the disk fails. If it does not match its hash, nothing is
+   * stored and `isGood` is false.
+   */
   keep(copy: AccessCopy, done: (isGood: boolean) => void): void;
   adopt(copy: AccessCopy): void;
 }
 
-/** Streams to the other workers. */
+/** The connections to other workers. */
 export interface Peers {
   /**
-   * Queued and sent together at the end of the tick; dropped if the peer is not connected or its queue is
-   * full.
+   * Queues a message, to be sent in one batch at the end of the event loop iteration. It is dropped if the
+   * peer is not connected or its queue is full.
    */
   send(peer: WorkerId, message: PeerMessage): void;
-  /** Whom to keep a stream to, and where. */
+  /** Sets the workers to stay connected to, and their addresses. */
   connect(members: ReadonlyMap<WorkerId, Member>): void;
 }
 
-/** Streams from controllers. */
+/** The connections from controllers. */
 export interface Controllers {
   send(controller: string, report: WorkerReport): void;
 }
 
-/** What adapters tell the worker. */
+/** The events that the network adapters deliver to the worker. */
 export interface WorkerInbox {
   peerConnected(peer: PeerRun): void;
   peerDisconnected(peer: WorkerId): void;
@@ -150,12 +166,14 @@ export interface WorkerInbox {
 }
 
 /**
- * What answers clients of this worker's own replicas; another worker's are reached through the coordinator.
+ * Serves requests from this worker's own replicas. Replicas on other workers are reached through the
+ * coordinator. Callbacks may be called synchronously.
  */
 export interface LocalReplicas {
   /**
-   * Writes as primary of `partition`, if this worker serves it in `epoch` or newer; `notApplied: moved` if it
-   * does not. `done` is called exactly once, possibly much later; the caller keeps the deadline.
+   * Executes a write if this worker is the primary of `partition` in `epoch` or a later one; otherwise the
+   * outcome is `notApplied` with reason `moved`. `done` is called exactly once, possibly much later, so the
+   * caller must enforce the deadline.
    */
   write(
     partition: number,
@@ -163,37 +181,40 @@ export interface LocalReplicas {
     operation: WriteOperation,
     done: (outcome: WriteOutcome) => void,
   ): void;
-  /** Reads as primary, or as any replica where the operation allows it. */
+  /** Executes a read as primary, or as any replica if the operation allows it. */
   read(
     partition: number,
     epoch: number,
     operation: ReadOperation,
     done: (outcome: ReadOutcome) => void,
   ): void;
-  /** Reads a part of a range of one partition, which is as it was at one moment. */
+  /** Reads part of a range from one partition, as of a single point in time. */
   readRange(partition: number, epoch: number, read: RangeRead, done: (outcome: RangeOutcome) => void): void;
-  /** Reads what was committed in a partition since a position, as its primary. */
+  /** Reads the committed entries after a position. This worker must be the primary. */
   readChanges(
     partition: number,
     epoch: number,
     read: ChangesRead,
     done: (outcome: ChangesOutcome) => void,
   ): void;
-  /** Reads committed entries, as any replica that still has them. */
+  /** Reads committed entries from any replica that still has them. */
   readPast(partition: number, read: PastRead, done: (outcome: PastOutcome) => void): void;
-  /** What the clock of the partition's log shows, in milliseconds; null if it has none here. */
+  /** Returns the partition's current log time in milliseconds, or null if this worker is not its primary. */
   logTime(partition: number): number | null;
-  /** Calls once when more is committed in the partition; perhaps never, if it is not led here. */
+  /**
+   * Calls `run` once, when the partition's commit position next advances. It may never be called if this
+   * worker is not the primary.
+   */
   awaitCommit(partition: number, run: () => void): void;
-  /** The newest ring this worker knows; null before the first. */
+  /** Returns this worker's latest ring, or null if it has none yet. */
   ring(): RingRecord | null;
 }
 
 export interface WatchRequest {
   watched: readonly Watched[];
-  /** Where those keys lie. */
+  /** The partitions that can contain the watched keys. */
   partitions: readonly number[];
-  /** Null: from now on. */
+  /** The positions after which to start, or null to start now. */
   since: Positions | null;
   /**
    * Reports `live` without waiting for the primaries to confirm their leadership, which saves a round trip.
@@ -202,62 +223,70 @@ export interface WatchRequest {
   confirmsLazily?: boolean;
 }
 
-/** Who is told of what is committed. */
+/** The receiver of a watch's events. */
 export interface WatchSink {
-  /** Of one partition, in order. False: no more, until `resume` is called. */
+  /**
+   * Receives changes of one partition, in order. Returning false pauses the watch until `resume` is called.
+   */
   changes(changes: readonly Change[]): boolean;
   /**
-   * All that was acknowledged before the watch began, or went on, was told. False as above: then its
-   * positions stay where they are.
+   * Called when all writes acknowledged before the watch started or resumed have been delivered. Returning
+   * false pauses the watch, and its positions then stop advancing.
    */
   live(): boolean;
-  /** What followed its position is gone: it is not watched any more. */
+  /** Called when the changes after the watch's position are no longer available. The watch has ended. */
   gone(): void;
-  /** This worker cannot watch any more; another may. */
+  /** Called when this worker can no longer serve the watch. Another worker may be able to. */
   ended(): void;
 }
 
 export interface Watch {
   start(): void;
-  /** The one who is told can take more. */
+  /** Resumes delivery after the sink has paused it. */
   resume(): void;
-  /** Up to where it was told, in each partition. */
+  /** Returns the position up to which changes have been delivered, for each partition. */
   positions(): Positions;
   /** Returns true if all primaries have confirmed their leadership since the watch started. */
   isConfirmed(): boolean;
-  /** Nothing is told any more. */
+  /** Stops the watch. The sink receives no further events. */
   stop(): void;
 }
 
-/** Who answers clients, wherever their keys are: the coordinator, or a test's own. */
+/** Executes data requests for keys on any worker. It is implemented by the gateway and by test doubles. */
 export interface Store {
-  /** `done` is called exactly once; before the call returns only for a refusal. */
+  /**
+   * Executes a write. `done` is called exactly once. It is called synchronously only if the write is
+   * rejected.
+   */
   write(operation: WriteOperation, done: (outcome: WriteOutcome) => void): void;
   read(operation: ReadOperation, done: (outcome: ReadOutcome) => void): void;
   list(query: RangeQuery, done: (result: RangeResult) => void): void;
-  /** What a key had before. */
+  /** Reads the version history of a key. */
   history(query: HistoryQuery, done: (result: HistoryResult) => void): void;
-  /** Whoever calls starts it. */
+  /** Creates a watch. The caller must start it. */
   watch(request: WatchRequest, sink: WatchSink): Watch;
-  /** The newest ring that this worker knows; null before the first. */
+  /** Returns this worker's latest ring, or null if it has none yet. */
   ring(): RingRecord | null;
 }
 
-/** Makes a store from a backup, beside the one in use. */
+/** Builds a new local store from a backup, alongside the one in use. */
 export interface Restorer {
-  /** Goes on with what is asked for, and tells how far it is. `wanted`: a `WantedRestore` as JSON. */
+  /**
+   * Starts or continues the requested restore, and returns its progress. `wanted` is a `WantedRestore` as
+   * JSON.
+   */
   take(wanted: string, order: RestoreOrder | null): RestoreState;
 }
 
-/** Makes this worker's part of backups, and of the archived log. */
+/** Writes this worker's part of full backups and of the log archive. */
 export interface Archives {
   order(controller: string, order: BackupOrder): void;
-  /** Of its log. */
+  /** Handles a log archive command. */
   orderLog(controller: string, order: LogOrder): void;
   controllerGone(controller: string): void;
 }
 
-/** Writes keys of a backup into this store. */
+/** Restores keys from a backup into the running cluster. */
 export interface KeyRestores {
   order(controller: string, order: KeyRestoreOrder): void;
   controllerGone(controller: string): void;
@@ -266,49 +295,46 @@ export interface KeyRestores {
 export interface WorkerOptions {
   id: WorkerId;
   clusterId: string;
-  /** Random for each run of the process. */
+  /** Unique ID of this boot. */
   runId: string;
   limits: Limits;
-  /** What the store held when it was opened. */
+  /** The state of the local store when it was opened. */
   recovered: RecoveredStore;
   clock: Clock;
   log: Log;
   table: Table;
   peers: Peers;
-  /** Bytes that wait to be sent to a peer, without what has lower priority; none if it is not said. */
+  /** Returns the bytes queued for a peer, excluding low-priority messages. Defaults to 0. */
   queuedTo?: (peer: WorkerId) => number;
   controllers: Controllers;
-  /** Without one nothing can be restored here. */
+  /** If omitted, this worker cannot restore a local store. */
   restorer?: Restorer;
-  /** Without them nothing can be backed up here. */
+  /** If omitted, this worker cannot write backups. */
   archives?: Archives;
   keyRestores?: KeyRestores;
   checksum: Checksum;
-  /** Left out where the cluster does not say who may do what. */
+  /** Omitted if the cluster does not distribute the access policy. */
   access?: AccessKeeper;
   /** Returns the kinds of configuration that are currently rejected. They are reported to controllers. */
   rejectedConfiguration?: () => ConfigurationKind[];
-  /** What gives the right to answer reads; leases if it is not said. */
+  /** The read mode. Defaults to `lease`. */
   reads?: ReadRight;
-  /** Whether writes are timed on their way; they are if it is not said. */
+  /** Whether write latency is measured. Defaults to true. */
   timesWrites?: boolean;
-  /**
-   * Runs a function once at the end of this tick of the event loop: what piled up until then goes out
-   * together.
-   */
+  /** Runs a function once, at the end of the current event loop iteration, so that work can be batched. */
   defer: (run: () => void) => void;
-  /** Told of what happened, for logs and metrics. */
+  /** Receives events for logs and metrics. */
   observe: (event: WorkerEventNote) => void;
-  /** The files of the store that was put aside under this number are not needed any more. */
+  /** Deletes the files of the quarantined local store with this number. */
   deletePutAside: (number: number) => void;
   /**
-   * The process must end; its store is put aside first and a new one begun. `isKept`: it may hold what no
-   * other store has, and must never be deleted by a program.
+   * Quarantines the local store and exits the process; the next boot creates a new one. If `isKept` is set,
+   * it may hold the only copy of some data and must never be deleted automatically.
    */
   stop: (reason: string, isKept: boolean) => void;
 }
 
-/** One line of what happened, with fields; the constant message first. */
+/** A structured log event: a constant message and its fields. */
 export interface WorkerEventNote {
   message: string;
   fields: Record<string, string | number | boolean>;

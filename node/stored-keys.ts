@@ -1,6 +1,6 @@
 /**
- * What this worker's store holds for a key. The machine is asked first, which often knows it from memory: to
- * look a key up in the table costs more than all else that a primary does for an operation.
+ * Loads the stored state that an operation needs. The state machine's caches are checked first, because a
+ * table lookup costs more than all other work that a primary does for an operation.
  */
 import { valueBytesMost } from '../core/limits.js';
 import type { Operation, ReadOperation, Row, Version, WriteOperation } from '../core/protocol/operation.js';
@@ -20,7 +20,7 @@ import { StoredQueues } from './stored-queues.js';
 /** Limit for the stored values that one client transaction loads, all in one event loop iteration. */
 const loadedBytesMax = 128 * 1024 * 1024;
 const noValue = new Uint8Array(0);
-/** Stands for any version where only a row's existence matters. */
+/** Placeholder version, used when only the existence of a row matters. */
 const someVersion: Version = { epoch: 0, seq: 0 };
 /** Operations that do not depend on the stored value of their key. */
 const ignoresValue: ReadonlySet<string> = new Set(['put', 'expire', 'keep', 'tie']);
@@ -31,13 +31,13 @@ export class StoredKeys {
   constructor(
     private readonly table: Table,
     private readonly machine: ReplicaMachine,
-    /** A row does not match its checksum. */
+    /** Called when a row fails its checksum. */
     private readonly foundCorruption: (partition: number) => void,
   ) {
     this.queues = new StoredQueues(table, machine);
   }
 
-  /** For a read: what the log has newer is found by the machine. */
+  /** Returns the stored row for a read. The state machine looks up newer, unapplied entries itself. */
   row(partition: number, operation: ReadOperation): Row | null | 'corrupt' {
     const { consistency, atLeast } = operation;
     if (consistency === 'linearizable' && atLeast === null) {
@@ -47,7 +47,10 @@ export class StoredKeys {
     return this.rowInTable(partition, operation);
   }
 
-  /** For a write: only a precondition asks for the version itself. */
+  /**
+   * Returns the stored version for a write, or null if the key does not exist. Without a precondition, the
+   * version may be a placeholder.
+   */
   version(partition: number, operation: WriteOperation): Version | null | 'corrupt' {
     const known = this.machine.known(partition, operation, false);
     if (known !== undefined) return known.version;
@@ -92,8 +95,10 @@ export class StoredKeys {
   }
 
   /**
-   * Of all keys of a transaction, by their text. Null: it is malformed, or has keys of other partitions.
-   * `long`: of a queue, more than one turn of the event loop can read.
+   * Loads the rows that a transaction needs, by `keyText`.
+   *
+   * @returns Null if the transaction is malformed or has keys of other partitions, and `long` if finding an
+   *   unclaimed job takes more than one event loop iteration.
    */
   rowsOf(partition: number, operation: WriteOperation): Map<string, Row | null> | null | 'corrupt' | 'long' {
     const transaction = transactionOf(operation);
@@ -123,7 +128,7 @@ export class StoredKeys {
     if (marks === 'corrupt') return marks;
     for (const [name, mark] of marks) rows.set(name, mark);
     if (!transaction.operations.some(({ type }) => type === 'delete')) return rows;
-    // The deadline of a key names its owner, which the transaction may be deleting.
+    // The expiry record of a dependent key references its owner, which the transaction may be deleting.
     for (const key of observedKeys(transaction).map(deadlineKey)) {
       const row = rows.get(keyText(key)) ?? this.rowInTable(partition, { ...operation, key });
       if (row === 'corrupt') return row;
@@ -144,7 +149,7 @@ export class StoredKeys {
     return version === undefined || version === null ? version : { version, contentType: '', value: noValue };
   }
 
-  /** Whether others are tied to these keys: by the texts of their marks. */
+  /** Loads the dependents markers of these keys, by the `keyText` of each marker. */
   marksOf(partition: number, keys: readonly Uint8Array[]): Map<string, Row | null> | 'corrupt' {
     const marks = new Map<string, Row | null>();
     for (const mark of keys.map(markKey)) {
@@ -155,7 +160,10 @@ export class StoredKeys {
     return marks;
   }
 
-  /** For what is only replaced or deleted: a thousand large values would be a gigabyte. */
+  /**
+   * Returns a placeholder row if the key exists. It is used for keys that are only replaced or deleted,
+   * because loading a thousand large values would take a gigabyte.
+   */
   private existence(partition: number, key: Uint8Array): Row | null | 'corrupt' {
     const found = this.table.has(partition, key);
     if (found === 'corrupt') this.foundCorruption(partition);
@@ -182,7 +190,7 @@ function expiringKeys({ operations }: Transaction): Set<string> {
   return new Set(removals.map(({ key }) => keyText(key)));
 }
 
-/** Of which the transaction needs more than whether they are there. */
+/** Returns the keys for which a transaction needs the row itself, not only its existence. */
 function readKeys({ conditions, operations, reads }: Transaction, jobs: readonly Uint8Array[]): Set<string> {
   const isRead = ({ type }: Transaction['operations'][number]) => type !== 'put' && type !== 'delete';
   const items = [...conditions, ...operations.filter(isRead)];

@@ -1,4 +1,6 @@
-/** What a job of a queue needs of the table, beside the keys that its transaction names. */
+/**
+ * Loads the table state that queue operations need, in addition to the keys that their transaction specifies.
+ */
 import { keyText } from '../core/protocol/entry.js';
 import { deadlineKey } from '../core/protocol/expiry.js';
 import { attemptsKey } from '../core/protocol/job-records.js';
@@ -12,7 +14,7 @@ const jobsAtOnce = 256;
 /** Number of keys read from the end of a queue. Clients can also store keys other than jobs there. */
 const tailKeys = 64;
 const claimsAtOnce = 1_024;
-/** Of a queue whose first jobs are all in hand, in one turn of the event loop. */
+/** Maximum number of table scans per event loop iteration, for a queue that starts with many claimed jobs. */
 const readsPerTurn = 16;
 const form = { isReverse: false, bytesMax: Infinity, consistency: 'linearizable' } as const;
 
@@ -22,7 +24,10 @@ export class StoredQueues {
     private readonly machine: ReplicaMachine,
   ) {}
 
-  /** `long`: ask again, and more of the queue will have been read. */
+  /**
+   * Returns the keys of the jobs that a transaction will claim, and their internal keys. `long` means that
+   * the scan is incomplete; a retry continues it.
+   */
   keysOf(partition: number, { operations }: Transaction): Uint8Array[] | 'corrupt' | 'long' {
     if (!this.loadTails(partition, operations)) return 'corrupt';
     const keys: Uint8Array[] = [];
@@ -50,7 +55,10 @@ export class StoredQueues {
     return isIntact;
   }
 
-  /** Reads on until a free job is known, or that there is none. */
+  /**
+   * Scans a queue until it finds an unclaimed job or reaches the end. Returns `long` if the scan limit is
+   * reached first.
+   */
   private find(partition: number, queue: Uint8Array): 'found' | 'corrupt' | 'long' {
     const { queues } = this.machine;
     for (let reads = 0; reads < readsPerTurn; reads += 1) {

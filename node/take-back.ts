@@ -1,5 +1,5 @@
 /**
- * For a person at a terminal: gives a worker a store back that was put aside.
+ * Command-line tool that returns a quarantined local store to its worker.
  *
  *   node dist/node/take-back.js FOLDER [N]
  */

@@ -1,7 +1,7 @@
 /**
- * Work that would hold up everybody's small requests is spread over turns of the event loop: each turn does
- * as much of it as the budget allows, and the rest waits, in order, for turns of its own. A dozen clients
- * that read large values, or list many keys, would else make every small request wait for all of theirs.
+ * Spreads expensive work over event loop iterations. Each iteration does as much as the budget allows, and
+ * the rest waits in FIFO order. Otherwise a dozen clients that read large values or list many keys would
+ * delay every small request.
  */
 
 export class TurnBudget {
@@ -9,23 +9,26 @@ export class TurnBudget {
   private readonly waiting: (() => void)[] = [];
   private isPlanned = false;
 
-  /** `endOfTurn` runs a function once, when this turn of the event loop ends. */
+  /**
+   * @param perTurn - The budget of one iteration.
+   * @param endOfTurn - Runs a function once, at the end of the current event loop iteration.
+   */
   constructor(
     private readonly perTurn: number,
     private readonly endOfTurn: (run: () => void) => void,
   ) {}
 
-  /** What comes next has to `wait`. */
+  /** True if the budget is exhausted, so that further work must call `wait`. */
   get isSpent(): boolean {
     return this.spent >= this.perTurn;
   }
 
-  /** `run` is called in one of the next turns, in the order of the calls. */
+  /** Queues `run` until the budget is renewed. Callbacks run in call order. */
   wait(run: () => void): void {
     this.waiting.push(run);
   }
 
-  /** The last of a turn may cost more than is left. */
+  /** Charges `cost` to the current iteration. The last charge may exceed the remaining budget. */
   spend(cost: number): void {
     if (cost === 0) return;
     this.spent += cost;

@@ -1,6 +1,6 @@
 /**
- * The thin shell around the replica machine: it gives each event its time, has the effects run on the ports,
- * and comes back with the answers. It decides nothing.
+ * The I/O shell around the replica state machine. It timestamps each event, executes the resulting effects on
+ * the ports, and feeds their results back. All replication decisions are made by the state machine.
  */
 import { largeBytesMin } from '../core/limits.js';
 import type { ControlRequest, ControlRequestOf } from '../core/protocol/control-message.js';
@@ -38,7 +38,7 @@ import { StoredKeys } from './stored-keys.js';
 import { TurnBudget } from './turn-budget.js';
 import { ValueBudget } from './value-budget.js';
 
-/** Of large values that one turn of the event loop reads. */
+/** Budget for reading large values in one event loop iteration, in bytes. */
 const largeBytesPerTurn = 512 * 1024;
 
 const tooLarge: WriteOutcome = {
@@ -68,7 +68,7 @@ export class Worker implements WorkerInbox, LocalReplicas {
   private onRing: (ring: RingRecord) => void = () => undefined;
   private readonly at: Instant = { now: 0, wall: 0 };
   private beforeCut: () => void = () => undefined;
-  /** For people to look at. */
+  /** Stats for metrics. */
   readonly measured: Measurements;
 
   constructor(private readonly options: WorkerOptions) {
@@ -102,25 +102,26 @@ export class Worker implements WorkerInbox, LocalReplicas {
     this.run(this.machine.start(this.instant(), this.options.recovered));
   }
 
-  /** Nothing is under way that the next tick would move on. */
+  /** True if the next tick has no work in progress to advance. */
   get isIdle(): boolean {
     return this.machine.isIdle && this.checkpoints.isIdle;
   }
 
-  /** To be called every `limits.tickMs`; about five times as rarely will do while it is idle. */
+  /**
+   * Runs timer-driven work. Call this every `limits.tickMs`, or about five times less often while the worker
+   * is idle.
+   */
   tick(): void {
     this.run(this.machine.tick(this.instant()));
     this.checkpoints.tick(this.machine.isFinishing, this.isDiskFull());
   }
 
-  /** Told to stop: asks for its primaries to be handed over. */
+  /** Starts a graceful shutdown by requesting a handover of this worker's primaries. */
   leave(): void {
     this.run(this.machine.leave(this.instant()));
   }
 
-  /**
-   * The process has ended as far as this worker is concerned: nothing more is done, whatever still arrives.
-   */
+  /** Stops the worker. No further effects are executed, whatever events still arrive. */
   end(): void {
     this.effects.ended = true;
   }
@@ -138,12 +139,15 @@ export class Worker implements WorkerInbox, LocalReplicas {
     this.beforeCut = listener;
   }
 
-  /** The replicas as they are, for status pages and the simulator's checkers: to be looked at only. */
+  /**
+   * Returns the live replica objects, for status pages and the simulator's checkers. Callers must not modify
+   * them.
+   */
   inspect(): Replica[] {
     return [...this.machine.context.replicas.values()];
   }
 
-  /** Partitions that it may read without asking. */
+  /** Number of partitions for which this worker holds a valid read lease. */
   get leased(): number {
     const { context } = this.machine;
     return this.inspect().filter((replica) => {
@@ -168,7 +172,7 @@ export class Worker implements WorkerInbox, LocalReplicas {
     return this.machine.context.diskPressure.isHigh;
   }
 
-  /** Stores that lie beside the one in use. */
+  /** Totals of the quarantined local stores in the data directory. */
   get putAside(): PutAsideTotals {
     return putAsideTotals(this.machine.context.diskPressure.putAside);
   }
@@ -181,7 +185,10 @@ export class Worker implements WorkerInbox, LocalReplicas {
     return [...this.machine.context.peers.keys()];
   }
 
-  /** The newest run that this worker remembers of a peer's store; of the one seen last if none is named. */
+  /**
+   * Returns the latest recorded boot of a peer's local store, or null if there is none. Without `storeId`,
+   * the most recently seen local store is used.
+   */
   rememberedRun(peer: WorkerId, storeId = ''): PeerRun | null {
     const { peerMemory } = this.machine.context;
     return (storeId === '' ? peerMemory.latest(peer) : peerMemory.of(peer, storeId)) ?? null;
@@ -279,7 +286,10 @@ export class Worker implements WorkerInbox, LocalReplicas {
     this.machine.awaitCommit(partition, run);
   }
 
-  /** A row that does not match its checksum was found, by a read or by the scrub. */
+  /**
+   * Handles corruption that a read or the scrub has found. A null `partition` means a structure shared by all
+   * partitions.
+   */
   foundCorruption(partition: number | null): void {
     this.run(this.machine.foundCorruption(this.instant(), partition));
   }
@@ -324,13 +334,13 @@ export class Worker implements WorkerInbox, LocalReplicas {
     if (state !== undefined) this.controllers.report(controller, { type: 'restore', requestId, ...state });
   }
 
-  /** It holds no data, and no ring that could name it. */
+  /** True if the worker has no data, and no ring that could list its local store. */
   private get isEmpty(): boolean {
     const hasData = ({ log, lostLog }: Replica) => log.syncedEpoch > 0 || log.lastSeq > 0 || lostLog;
     return this.ring() === null && !this.inspect().some(hasData);
   }
 
-  /** One object for all steps: each step reads it before it does anything else. */
+  /** Reads both clocks into a reused object. That is safe because each step copies the values first. */
   private instant(): Instant {
     const { clock } = this.options;
     this.at.now = clock.now();
@@ -362,12 +372,12 @@ const malformed: NotApplied = {
   reason: 'unavailable',
   detail: 'the transaction is malformed',
 };
-/** What was read is known when it is asked again. */
+/** The scan's progress is cached, so a retry continues it. */
 const longQueue: NotApplied = {
   type: 'notApplied',
   reason: 'unavailable',
   detail: 'many jobs of the queue are held, and it takes a moment to find one that is not',
 };
-/** Its store may be closed already. */
+/** The outcome of all requests after `end`, when the local store may already be closed. */
 const ending: NotApplied = { type: 'notApplied', reason: 'unavailable', detail: 'this worker is ending' };
 const notEmpty = { failed: 'It holds a ring, or data.', found: null, made: null };

@@ -99,7 +99,7 @@ export function claimsOf(start: Uint8Array, end: Uint8Array | null): { start: Ui
   return { start: claimKey(start), end: end === null ? deadlineKey(Uint8Array.of(1)) : claimKey(end) };
 }
 
-/** Returns whether a claim on `queue` can deliver a key. Longer keys have no room for a claim record. */
+/** Returns whether a claim on `queue` can deliver a key. Longer keys cannot have a claim record. */
 export function isJobOf(queue: string, key: string): boolean {
   return (
     key.startsWith(queue) &&

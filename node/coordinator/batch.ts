@@ -89,7 +89,7 @@ export interface BatchAnswers {
   done(): void;
 }
 
-/** A {@link KeyOrderedRun} of store operations. */
+/** A {@link KeyOrderedRun} of single-key reads and writes. */
 export class Batch extends KeyOrderedRun<Operation> {
   constructor(store: Pick<Store, 'read' | 'write'>, operations: readonly Operation[], answers: BatchAnswers) {
     super(operations, {

@@ -1,4 +1,4 @@
-/** What a coordinator is made with, and what it counts. */
+/** Options and counters of the coordinator. */
 import type { Limits } from '../../core/limits.js';
 import type { PeerMessage } from '../../core/protocol/peer-message.js';
 import type { Ability } from '../../core/protocol/run-id.js';
@@ -10,28 +10,34 @@ export interface CoordinatorOptions {
   limits: Limits;
   clock: Clock;
   local: LocalReplicas;
-  /** May drop the message if the peer is not connected or its queue is full. */
+  /** Sends a message to a peer. It may be dropped if the peer is not connected or its queue is full. */
   send: (peer: WorkerId, message: PeerMessage) => void;
   isConnected: (peer: WorkerId) => boolean;
   /** Returns whether a connected peer has a capability. If omitted, no peer is assumed to have any. */
   hasCapability?: (peer: WorkerId, capability: Ability) => boolean;
-  /** Large values that clients read and that wait to be sent to a peer. */
+  /** Returns the size of the large read responses that are queued for a peer, in bytes. */
   bulkBytesTo?: (peer: WorkerId) => number;
-  /** Calls when it is time to send something large to a peer; never if the stream to it ends before. */
+  /**
+   * Calls `run` when the connection to a peer has capacity for a large message. It is never called if the
+   * connection closes first.
+   */
   whenRoom?: (peer: WorkerId, run: () => void) => void;
-  /** Tells peers of the spans that forwarded writes belong to. */
+  /** If true, the trace context of forwarded writes is sent to peers. */
   traces?: boolean;
-  /** Requests in flight at once: clients' own, and as many again that peers forwarded. */
+  /**
+   * Maximum number of requests in flight. It applies separately to client requests and to requests forwarded
+   * by peers.
+   */
   requestsMax?: number;
-  /** Bytes of values in flight at once, likewise counted twice. */
+  /** Maximum total size of the values in flight. Like `requestsMax`, it applies to both groups separately. */
   requestBytesMax?: number;
 }
 
-/** Totals since the start, and what is in flight now. */
+/** Request counters. `inFlight` is a gauge; the others are totals since startup. */
 export interface CoordinatorCounts {
   inFlight: number;
   forwarded: number;
-  /** Forwards whose stream ended before the answer. */
+  /** Forwarded requests whose connection closed before the response arrived. */
   forwardsBroken: number;
   retried: number;
   overloaded: number;

@@ -1,14 +1,14 @@
 /**
- * The coordinator: takes any client's request on any worker, finds who can answer it and stays with it until
- * there is an answer or its time is up. Failovers and planned moves show to clients as latency alone:
- * whatever a replica certainly did not apply is tried again when a newer ring arrives, when a peer connects,
- * or after a short pause.
+ * The coordinator accepts a client request on any worker, routes it to a replica that can serve it, and
+ * retries until it has a response or its deadline passes. Clients see failovers and handovers only as
+ * latency: a request that was definitely not applied is retried when a newer ring arrives, when a peer
+ * connects, or after a short backoff.
  *
- * What it may say is bound by what it knows: a write that was handed to a replica and not answered is
- * *unknown*, never *not applied*. Only a write with an idempotency key is tried again after that, since the
- * key makes the repetition harmless, and then only *applied* may still be said with certainty.
+ * A write that was sent to a replica and got no response is reported as *unknown*, never as *not applied*. It
+ * is retried only if it has an idempotency key, which makes the retry safe. After that, the only definite
+ * outcomes are *applied* and an idempotency key conflict.
  *
- * It has no clock, socket or timer of its own: `tick` is called every `limits.tickMs`.
+ * The coordinator owns no clock, socket or timer. The caller must invoke `tick` every `limits.tickMs`.
  */
 import { assert } from '../../core/assert.js';
 import { partitionOf } from '../../core/ring/hash.js';
@@ -46,6 +46,7 @@ import { WaitingRequests } from './waiting-requests.js';
 const requestsMaxDefault = 8_192;
 const requestBytesMaxDefault = 32 * 1024 * 1024;
 
+/** Routes and retries single-key reads and writes. */
 export class Coordinator {
   readonly counts: CoordinatorCounts = {
     inFlight: 0,
@@ -83,7 +84,10 @@ export class Coordinator {
     });
   }
 
-  /** `done` is called exactly once; before the call returns only for a refusal (`overloaded`). */
+  /**
+   * Executes a write. `done` is called exactly once. It is called synchronously only if the write is
+   * rejected.
+   */
   write(operation: WriteOperation, done: (outcome: WriteOutcome) => void): void {
     const deadline = this.deadline();
     const mayHaveWaited = this.standstill.isJustOver(deadline - this.options.limits.requestDeadlineMs);
@@ -95,8 +99,8 @@ export class Coordinator {
   }
 
   /**
-   * Like {@link write}. The value that is handed out may share memory with a frame: use it before the next
-   * turn or copy it.
+   * Executes a read, with the same callback rules as {@link write}. The returned value may share memory with
+   * a frame: use it in the current event loop iteration or copy it.
    */
   read(operation: ReadOperation, done: (outcome: ReadOutcome) => void): void {
     this.begin(readRequest(operation, this.deadline(), done));
@@ -123,7 +127,10 @@ export class Coordinator {
     for (const request of this.waiting.forConnection()) this.retry(request);
   }
 
-  /** What was forwarded there gets no answer any more: a read is asked elsewhere, a write is unknown. */
+  /**
+   * Handles a closed peer connection. Reads forwarded to the peer are retried, and forwarded writes have an
+   * unknown outcome.
+   */
   peerDisconnected(peer: WorkerId): void {
     this.forwarded.peerDisconnected(peer);
     for (const request of this.waiting.forRoomTo(peer)) this.retry(request);
@@ -135,7 +142,7 @@ export class Coordinator {
     }
   }
 
-  /** A newer ring is known. Requests whose partition it does not concern go on waiting. */
+  /** Retries the requests that a newer ring affects. The others keep waiting. */
   ringChanged(): void {
     const ring = this.options.local.ring();
     if (ring === null) return;
@@ -149,7 +156,7 @@ export class Coordinator {
     }
   }
 
-  /** Deadlines and retries. */
+  /** Processes deadlines and retries. */
   tick(): void {
     const now = this.options.clock.now();
     this.standstill.tick(now);
@@ -224,12 +231,14 @@ export class Coordinator {
     }
   }
 
-  /** Until it is sent it is certain that nothing was applied. */
+  /**
+   * Forwards a large write once the connection has capacity. Until it is sent, it is definitely not applied.
+   */
   private forwardWhenRoom(request: Request, peer: WorkerId, record: PartitionRecord): void {
     if (this.options.whenRoom === undefined) return this.forward(request, peer, record);
     let hasWaited = false;
     this.waiting.pauseForRoom(request, peer, () => {
-      // Its primary would most likely have to refuse it.
+      // With so little time left, the primary would most likely reject it.
       if (hasWaited && this.largeWrites.isTooLate(this.timeLeftMs(request))) this.expire(request);
       else this.forward(request, peer, record);
     });
@@ -252,7 +261,7 @@ export class Coordinator {
     const request = newest ?? this.forwards.takeEarlier(from, message.id);
     if (request?.kind !== 'read') return;
     const outcome = readOutcome(message, request.partition);
-    // What was refused has been asked for again since.
+    // Ignore the rejection of an earlier attempt, because the read has already been retried.
     if (newest === null && outcome.type === 'notApplied') return;
     this.readAnswered(request, outcome, message.ringVersion);
   }
@@ -285,7 +294,10 @@ export class Coordinator {
     this.attempt(request);
   }
 
-  /** Only for reads: a write could be applied twice. */
+  /**
+   * Retries a read whose previous attempt is still outstanding. This is unsafe for writes, which could be
+   * applied twice.
+   */
   private askAgain(request: ReadRequest): void {
     this.forwards.supersede(request);
     this.retry(request);

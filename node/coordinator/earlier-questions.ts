@@ -1,7 +1,7 @@
 /**
- * Forwarded reads that were asked again before they were answered. The answer to any of the questions is as
- * good as that to the newest: each was found while the client waited. A primary that needs longer for every
- * read than the coordinator's patience would otherwise answer none.
+ * Tracks the outstanding attempts of forwarded reads that have since been retried. The response to any
+ * attempt is valid, because each was served while the client was waiting. Without this, no read would
+ * complete if the primary were consistently slower than the retry timeout.
  */
 import type { WorkerId } from '../../core/ring/ring-record.js';
 import type { ReadRequest } from './request.js';
@@ -14,7 +14,7 @@ export class EarlierQuestions {
     request.earlierQuestions = [...request.earlierQuestions, number];
   }
 
-  /** The read that this peer was asked for under this number; each answer is heard once. */
+  /** Removes and returns the read that was sent to `from` under this number, or null if there is none. */
   take(number: number, from: WorkerId): ReadRequest | null {
     const question = this.questions.get(number);
     if (question?.peer !== from) return null;
@@ -22,7 +22,7 @@ export class EarlierQuestions {
     return question.request;
   }
 
-  /** To be called for each read that is answered, or whose time is up. */
+  /** Removes all attempts of a read. Call this when it completes or times out. */
   forget(request: ReadRequest): void {
     for (const number of request.earlierQuestions) this.questions.delete(number);
   }

@@ -1,4 +1,4 @@
-/** Operations and outcomes as messages between workers, and back. Nothing here decides anything. */
+/** Converts operations and outcomes to peer messages and back. */
 import type {
   ReadOperation,
   ReadOutcome,
@@ -7,11 +7,11 @@ import type {
 } from '../../core/protocol/operation.js';
 import type { PeerMessageOf } from '../../core/protocol/peer-message.js';
 
-/** Where a forwarded request goes: what goes into the message besides the operation itself. */
+/** The routing fields of a forwarded request. */
 export interface ForwardHeader {
   id: number;
   partition: number;
-  /** Of the configuration that the sender routed by. */
+  /** Epoch of the configuration that the sender used for routing. */
   epoch: number;
   deadlineMs: number;
 }
@@ -19,12 +19,16 @@ export interface ForwardHeader {
 const detailLengthMax = 512;
 const noValue = new Uint8Array(0);
 
-/** Texts on the wire are printable ASCII of bounded length; a detail may have come from anywhere. */
+/** Sanitizes arbitrary text for the wire format, which allows only printable ASCII of limited length. */
 function wireText(text: string): string {
   return text.slice(0, detailLengthMax).replace(/[^ -~]/g, '?');
 }
 
-/** @param headOnly - Asks for version-only reads. The peer must have the `tx` capability. */
+/**
+ * Builds the message that forwards a write.
+ *
+ * @param headOnly - Requests version-only reads. The peer must have the `tx` capability.
+ */
 export function forwardWrite(
   header: ForwardHeader,
   operation: WriteOperation,
@@ -127,7 +131,9 @@ export function transactionReply(
   return { type: 'transactionReply', ...reply, body: (hasResult ? outcome.result : undefined) ?? noValue };
 }
 
-/** The result is copied: it shares its memory with a frame. */
+/**
+ * Converts a transaction response to an outcome. The result is copied, because it shares memory with a frame.
+ */
 export function transactionOutcome(
   message: PeerMessageOf<'transactionReply'>,
   partition: number,
@@ -174,7 +180,7 @@ export function readOutcome(message: PeerMessageOf<'readReply'>, partition: numb
   }
 }
 
-/** Of a write, whichever kind it was. */
+/** Converts the response to a plain write or a transaction to an outcome. */
 export function outcomeOf(
   message: PeerMessageOf<'writeReply' | 'transactionReply'>,
   partition: number,

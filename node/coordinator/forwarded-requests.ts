@@ -1,12 +1,12 @@
 /**
- * The answering end of a forward: requests that other workers passed on to this one. Each is given to this
- * worker's own replica once and never passed on again, so a request crosses at most one stream whatever the
- * rings of the two say.
+ * Serves the requests that other workers forward to this one. Each is submitted to the local replica once and
+ * is never forwarded again, so a request takes at most one hop even if the two workers have different rings.
  *
- * A request that arrives twice must not be written twice. Streams deliver in order, and a sender's numbers
- * only grow while a stream lasts, so whatever is not above the highest number seen on it has been here
- * before. Numbers of another run are far away, on either side: the sender's clock may have been set back
- * before it started again, and a message of the run before, late, must not make the new ones look old.
+ * A duplicated message must not be written twice. Connections deliver in order and a sender's request IDs
+ * increase, so an ID that is not above the highest one seen on the connection is a duplicate. The highest ID
+ * is tracked per boot of the sender. Another boot's IDs are far away in either direction, because its clock
+ * may have been set back, and a delayed message from the previous boot must not make new IDs look like
+ * duplicates.
  */
 import { partitionOf } from '../../core/ring/hash.js';
 import { keyBytesMost, largeBytesMin } from '../../core/limits.js';
@@ -21,12 +21,13 @@ import type { LargeWrites } from './large-writes.js';
 import { forwardedRead, forwardedWrite, readReply, transactionReply, writeReply } from './forward-message.js';
 
 /**
- * Runs begin a thousand numbers further for each millisecond of the sender's clock, so these are a second
- * apart; what comes twice on one stream is never so far behind.
+ * Minimum distance between the request IDs of different boots. A boot's first ID is its wall clock time in
+ * milliseconds times 1,000, so this corresponds to one second. A duplicate on one connection is never that
+ * far behind.
  */
 const runDistance = 1_000_000;
 const runsMax = 4;
-/** To one peer. */
+/** Size of the low-priority queue to one peer above which large read responses are rejected, in bytes. */
 const bulkBytesMax = 32 * 1024 * 1024;
 /** Higher than the limit for reads, which are cheaper to repeat than transactions. */
 const transactionBulkBytesMax = 2 * bulkBytesMax;
@@ -35,25 +36,28 @@ export interface ForwardedRequestsOptions {
   limits: Limits;
   local: LocalReplicas;
   send: (peer: WorkerId, message: PeerMessage) => void;
-  /** Values that were read and wait to be sent to a peer. */
+  /** Returns the size of the large read responses that are queued for a peer, in bytes. */
   bulkBytesTo: (peer: WorkerId) => number;
-  /** Forwarded requests in work at once, and the bytes of their values. */
+  /**
+   * Maximum number of forwarded requests in progress. `requestBytesMax` limits the total size of their
+   * values.
+   */
   requestsMax: number;
   requestBytesMax: number;
   largeWrites: LargeWrites;
 }
 
 export class ForwardedRequests {
-  /** Of each run of a peer that something was heard of since its stream began. */
+  /** For each peer, the highest request ID per boot seen on the current connection. */
   private readonly highestIds = new Map<WorkerId, number[]>();
-  /** Of each peer's next write. */
+  /** The trace context of each peer's next write. */
   private readonly traces = new Map<WorkerId, PeerMessageOf<'trace'>>();
   private inWork = 0;
   private bytesInWork = 0;
 
   constructor(private readonly options: ForwardedRequestsOptions) {}
 
-  /** The sender's numbers may start anew on its next stream. */
+  /** Discards the state of a peer, whose request IDs may restart on its next connection. */
   peerDisconnected(peer: WorkerId): void {
     this.highestIds.delete(peer);
     this.traces.delete(peer);
@@ -100,7 +104,8 @@ export class ForwardedRequests {
     const answerTo = (outcome: ReadOutcome) => readReply(message, outcome, local.ring()?.version ?? 0);
     const reply = (outcome: ReadOutcome) => {
       const answer = answerTo(outcome);
-      // Looked at now: many that waited for one quorum are answered at once.
+      // Check the queue at response time, because many reads that waited for one quorum round complete
+      // together.
       const isRefused = answer.value.length >= largeBytesMin && this.options.bulkBytesTo(from) > bulkBytesMax;
       send(from, isRefused ? answerTo(tooManyWaiting) : answer);
     };
@@ -139,8 +144,8 @@ export class ForwardedRequests {
   }
 
   /**
-   * A peer is not a client, but what it says is checked all the same: a key in a wrong partition would be
-   * lost to sight.
+   * Returns why a forwarded request is rejected, or null if it is valid and there is capacity. Peer requests
+   * are validated too, because a key stored in the wrong partition could never be found.
    */
   private refuse(
     message: PeerMessageOf<'forwardWrite'> | PeerMessageOf<'forwardRead'>,

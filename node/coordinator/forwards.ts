@@ -1,4 +1,4 @@
-/** Requests that were handed to other workers and are not answered yet, and whom their replies are for. */
+/** Tracks the requests that were forwarded to other workers, and matches responses to them. */
 import type { WorkerId } from '../../core/ring/ring-record.js';
 import type { CoordinatorOptions } from './coordinator-options.js';
 import { EarlierQuestions } from './earlier-questions.js';
@@ -6,18 +6,18 @@ import { forwardRead, forwardWrite } from './forward-message.js';
 import type { ReadRequest, Request } from './request.js';
 
 /**
- * A read without an answer for this long is asked again: the message may have been dropped from a full
- * queue.
+ * Time after which an unanswered read is sent again, in milliseconds. The message may have been dropped from
+ * a full queue.
  */
 const askAgainMs = 1_000;
 
 export class Forwards {
-  /** Requests by their numbers: ids are too large to be quick keys. */
+  /** Outstanding requests by offset from `firstId`. The IDs themselves are too large to be fast map keys. */
   private readonly open = new Map<number, Request>();
   private readonly earlier = new EarlierQuestions();
   /**
-   * Ids grow with time too, so that a late answer to an earlier run of this worker fits no request of this
-   * one.
+   * The first request ID. It is derived from the wall clock, so that a late response to an earlier boot
+   * matches no request of this one.
    */
   private readonly firstId: number;
   private nextNumber = 0;
@@ -26,7 +26,7 @@ export class Forwards {
     this.firstId = Math.max(0, Math.floor(options.clock.wall())) * 1_000 + 1;
   }
 
-  /** `epoch`: of the partition, as this worker knows it. */
+  /** Forwards a request to a peer. `epoch` is the partition's epoch in this worker's ring. */
   send(request: Request, peer: WorkerId, epoch: number): void {
     const { clock, send, traces } = this.options;
     const now = clock.now();
@@ -44,7 +44,10 @@ export class Forwards {
     send(peer, forwardWrite(header, request.operation, headOnly));
   }
 
-  /** The request that a reply belongs to; null if it was given up, or if another peer was asked. */
+  /**
+   * Removes and returns the request that a response belongs to. Returns null if it is no longer outstanding
+   * or was sent to another peer.
+   */
   take(from: WorkerId, id: number): Request | null {
     const number = id - this.firstId;
     const request = this.open.get(number);
@@ -53,14 +56,14 @@ export class Forwards {
     return request;
   }
 
-  /** The read that a reply belongs to, if it was asked again since. */
+  /** Removes and returns the read for a response to one of its earlier attempts, or null if there is none. */
   takeEarlier(from: WorkerId, id: number): ReadRequest | null {
     return this.earlier.take(id - this.firstId, from);
   }
 
   /**
-   * The stream to the peer has ended: these get no answer from it. As with all that is gone through here,
-   * each is looked at when its turn comes, since what is done with one may change others.
+   * Removes and yields the requests forwarded to a disconnected peer. Like the other generators here, it
+   * checks each request just before yielding it, because handling one request can change others.
    */
   *takeAllOf(peer: WorkerId): Generator<Request> {
     for (const request of [...this.open.values()]) {
@@ -70,22 +73,22 @@ export class Forwards {
     }
   }
 
-  /** Reads alone may be asked again: a write could be applied twice. */
+  /** Yields the outstanding reads. Only reads may be resent, because a write could be applied twice. */
   *reads(): Generator<ReadRequest> {
     for (const request of [...this.open.values()])
       if (request.kind === 'read' && request.stage.type === 'forwarded') yield request;
   }
 
-  /** Reads that have waited for so long that they are to be asked again. */
+  /** Yields the reads whose retry timeout has passed. */
   *lateReads(now: number): Generator<ReadRequest> {
     for (const request of this.reads()) {
-      // A primary that is slow is not helped by being asked more often.
+      // Back off exponentially, because more requests do not help a slow primary.
       const patienceMs = askAgainMs * 2 ** request.earlierQuestions.length;
       if (request.stage.type === 'forwarded' && request.stage.at + patienceMs <= now) yield request;
     }
   }
 
-  /** The read is about to be asked again; the answer to this question is still as good as any. */
+  /** Prepares a read for a retry. A response to the current attempt is still accepted. */
   supersede(request: ReadRequest): void {
     const { stage } = request;
     if (stage.type !== 'forwarded') return;
@@ -93,7 +96,7 @@ export class Forwards {
     this.earlier.add(stage.number, stage.peer, request);
   }
 
-  /** The request has its answer, or its time is up. */
+  /** Stops tracking a request that has completed or timed out. */
   forget(request: Request): void {
     this.close(request);
     if (request.kind === 'read') this.earlier.forget(request);

@@ -1,6 +1,6 @@
 /**
- * All that clients can ask of the store, on any worker: single keys by the coordinator, many keys by
- * listings; and what workers ask each other for that.
+ * The entry point for all data requests on a worker. It combines the coordinator for single keys with
+ * listings, version history, watches and key expiry, and routes the peer messages that they exchange.
  */
 import type { HistoryQuery, HistoryResult } from '../../core/protocol/history.js';
 import type { RangeQuery, RangeResult } from '../../core/protocol/range-query.js';
@@ -26,7 +26,7 @@ import { Listings } from './ranges/listings.js';
 import { Watches } from '../watch/watches.js';
 
 export interface GatewayOptions extends CoordinatorOptions {
-  /** Runs a function once, at the end of this turn of the event loop. */
+  /** Runs a function once, at the end of the current event loop iteration. */
   defer: (run: () => void) => void;
   checksum: Checksum;
 }
@@ -85,7 +85,7 @@ export class Gateway implements Store {
     return this.options.local.ring();
   }
 
-  /** Watches that are open. */
+  /** Number of open watches. */
   get watching(): number {
     return this.watches.size;
   }

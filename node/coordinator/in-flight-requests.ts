@@ -1,6 +1,6 @@
 /**
- * Requests in flight in order of arrival, which is the order of their deadlines. A linked list: each leaves
- * at its own time, and a set would be built anew whenever as many have left as it has room for.
+ * The requests in flight, in arrival order, which is also deadline order. This is a linked list because
+ * requests complete in any order, and a `Set` would be rehashed repeatedly as entries are added and deleted.
  */
 import { valueBytes } from './request.js';
 import type { Request } from './request.js';
@@ -9,7 +9,7 @@ export class InFlightRequests {
   first: Request | null = null;
   private last: Request | null = null;
   size = 0;
-  /** Of the values that they write. */
+  /** Total size of the values being written. */
   bytes = 0;
 
   add(request: Request): void {
@@ -21,7 +21,7 @@ export class InFlightRequests {
     this.bytes += valueBytes(request);
   }
 
-  /** To be called once for each that was added. */
+  /** Removes a request. Call this exactly once for each added request. */
   delete(request: Request): void {
     const { earlier, later } = request;
     if (earlier === null) this.first = later;

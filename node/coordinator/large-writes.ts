@@ -1,7 +1,7 @@
 /**
- * Large values on their way into this worker's own partitions, all together: no more are handed to the
- * replicas than disks and peers take. The others wait here, in order; who waits for too long is refused,
- * with certainty, while there is still time to commit what was let through. Small writes never come here.
+ * Admission control for large writes to all partitions that this worker leads. Only as many are submitted to
+ * the replicas as the disks and peers can absorb, and the rest wait in FIFO order. A write that no longer has
+ * enough time to commit is rejected as definitely not applied. Small writes bypass this queue.
  */
 import { largeBytesMin } from '../../core/limits.js';
 import type { Limits } from '../../core/limits.js';
@@ -9,27 +9,30 @@ import type { WriteOperation, WriteOutcome } from '../../core/protocol/operation
 import { WriteWindow } from '../../core/replication/primary/write-window.js';
 import type { Clock, LocalReplicas } from '../ports.js';
 
-/** Part of the time that a request has: what commits of large values may take before fewer are let in. */
+/**
+ * Target commit latency of large values, as a fraction of the request deadline. Slower commits shrink the
+ * window.
+ */
 const targetShare = 1 / 20;
-/** Part of that time which is left for the commit of a write that has waited, and the most that may be. */
+/** Minimum and maximum fraction of the request deadline that is reserved for the commit of a queued write. */
 const commitShare = { least: 1 / 2, most: 9 / 10 };
-/** Of the time that the newest commit took: the next may take longer. */
+/** Safety factor applied to the latest commit latency, because the next commit may be slower. */
 const commitSlack = 1.5;
-/** For so long that time tells something of the next. */
+/** How long the latest commit latency is used as an estimate, in milliseconds. */
 const rememberedMs = 10_000;
 /**
- * Part of that time after which a write counts as stuck, for want of a quorum: it must not keep those of
- * other partitions out until they are refused.
+ * Fraction of the request deadline after which a write counts as stuck and leaves the window. A partition
+ * without a quorum must not block the writes of other partitions.
  */
 const stuckShare = 1 / 4;
-/** Of the bytes that requests may hold, the rest is for small ones. */
+/** Fraction of the in-flight byte limit that large values may use. The rest is reserved for small ones. */
 const bytesShare = 3 / 4;
 
 interface LargeWrite {
   partition: number;
   epoch: number;
   operation: WriteOperation;
-  /** When the client is given an answer. */
+  /** The request deadline, in monotonic time. */
   deadline: number;
   done: (outcome: WriteOutcome) => void;
 }
@@ -39,7 +42,7 @@ interface UnderWay {
   beganAt: number;
 }
 
-/** How many bytes values may hold in all so that one more of this size is taken. */
+/** Returns the in-flight byte limit that applies to a new value of this size. */
 export function bytesMaxFor(valueBytes: number, bytesMax: number): number {
   return valueBytes < largeBytesMin ? bytesMax : bytesMax * bytesShare;
 }
@@ -48,9 +51,9 @@ export class LargeWrites {
   private readonly window: WriteWindow;
   private waiting: LargeWrite[] = [];
   private isGoingOn = false;
-  /** What counts for the window. */
+  /** The writes that count against the window. */
   private readonly underWay = new Set<UnderWay>();
-  /** Handed to the replicas and not answered, those that are stuck among them. */
+  /** Number of submitted writes without a response, including stuck ones. */
   private unanswered = 0;
   private newest = { beganAt: -Infinity, committedAt: -Infinity };
 
@@ -58,7 +61,10 @@ export class LargeWrites {
     this.window = new WriteWindow(options.limits.requestDeadlineMs * targetShare);
   }
 
-  /** Like that of {@link LocalReplicas}; `timeLeftMs`: until the client is given an answer. */
+  /**
+   * Like `write` of {@link LocalReplicas}, but subject to admission control. `timeLeftMs` is the time until
+   * the request deadline.
+   */
   write(
     partition: number,
     epoch: number,
@@ -69,24 +75,24 @@ export class LargeWrites {
     const now = this.options.clock.now();
     const write = { partition, epoch, operation, deadline: now + timeLeftMs, done };
     const isFree = this.waiting.length === 0 && this.window.hasRoomFor(operation.value.length);
-    // Somebody has to find out whether the disks are quicker now.
+    // If nothing is in flight, always admit the write, to find out whether commits are faster now.
     const mayBegin = this.unanswered === 0 || timeLeftMs >= this.slowCommitMs(now);
     if (isFree && mayBegin) return this.begin(write, now);
     this.waiting.push(write);
     this.goOn();
   }
 
-  /** What is left of its time is for the commit alone, on whichever worker. */
+  /** Returns whether the remaining time is less than the minimum that any worker reserves for a commit. */
   isTooLate(timeLeftMs: number): boolean {
     return timeLeftMs < this.options.limits.requestDeadlineMs * commitShare.least;
   }
 
-  /** What a write that has waited needs to be committed in time. */
+  /** Returns the time that a queued write must have left to be admitted, in milliseconds. */
   private commitMs(now: number): number {
     return Math.max(this.options.limits.requestDeadlineMs * commitShare.least, this.slowCommitMs(now));
   }
 
-  /** By the newest that was committed; 0 if nothing is known. */
+  /** Estimates the commit latency from the latest commit. Returns 0 if there is no recent one. */
   private slowCommitMs(now: number): number {
     const { beganAt, committedAt } = this.newest;
     if (now - committedAt > rememberedMs) return 0;
@@ -102,7 +108,7 @@ export class LargeWrites {
       if (write.beganAt + stuckMs > now) continue;
       this.underWay.delete(write);
       this.window.left(write.bytes);
-      // Where none that began after it was committed either, it is not for want of a quorum.
+      // If no later write has committed either, assume overload rather than a lost quorum.
       if (write.beganAt >= this.newest.beganAt) this.window.late(write.beganAt, now);
     }
     this.goOn();
@@ -113,7 +119,7 @@ export class LargeWrites {
     for (const { done } of late) done(tooMany);
   }
 
-  /** Not within itself: an answer may come while a write begins. */
+  /** Admits queued writes. It guards against re-entry, because a write can complete synchronously. */
   private goOn(): void {
     if (this.isGoingOn) return;
     this.isGoingOn = true;

@@ -1,13 +1,16 @@
 /**
- * Questions to other workers that are no plain reads and writes, and their answers. Asking changes nothing,
- * so whoever gets no answer asks again.
+ * RPCs between workers for requests other than single-key reads and writes. They have no side effects, so a
+ * caller that gets no response can retry.
  */
 import type { PeerMessage, PeerMessageOf } from '../../core/protocol/peer-message.js';
 import { WireError } from '../../core/protocol/wire.js';
 import type { WorkerId } from '../../core/ring/ring-record.js';
 import type { Clock } from '../ports.js';
 
-/** `late`: no answer in time; `gone`: the stream has ended; `unsupported`: the peer cannot decode the request. */
+/**
+ * Why an RPC failed. `late`: it timed out. `gone`: the peer is not connected. `unsupported`: the peer cannot
+ * decode the request.
+ */
 export type Unanswered = 'late' | 'gone' | 'overloaded' | 'unsupported';
 /** The reason for an error message, to follow the peer's name. */
 export const unansweredText: Record<Unanswered, string> = {
@@ -17,12 +20,12 @@ export const unansweredText: Record<Unanswered, string> = {
   unsupported: 'does not support this request',
 };
 export type Answered = (answer: Uint8Array | Unanswered) => void;
-/** Answers a question once. */
+/** An RPC handler. It must call `answer` exactly once. */
 export type Answerer = (body: Uint8Array, answer: (body: Uint8Array) => void) => void;
 
 export interface QuestionsOptions {
   clock: Clock;
-  /** May drop the message. */
+  /** Sends a message to a peer. The message may be dropped. */
   send: (peer: WorkerId, message: PeerMessage) => void;
   isConnected: (peer: WorkerId) => boolean;
 }
@@ -33,7 +36,10 @@ interface Question {
   answered: Answered;
 }
 
-/** Of one kind and of other workers, in work here at once: those that wait for a change hold up no others. */
+/**
+ * Maximum number of incoming RPCs in progress per kind. The limit is per kind so that long polls cannot block
+ * other RPCs.
+ */
 const inWorkMax = 256;
 const noBody = new Uint8Array(0);
 
@@ -43,7 +49,8 @@ export class Questions {
   private nextId: number;
 
   constructor(private readonly options: QuestionsOptions) {
-    // A late answer to an earlier run of this worker fits no question of this one.
+    // Derive IDs from the wall clock, so that a late response to an earlier boot matches no request of this
+    // one.
     this.nextId = Math.max(0, Math.floor(options.clock.wall())) * 1_000 + 1;
   }
 
@@ -51,7 +58,9 @@ export class Questions {
     this.answerers.set(kind, { answerer, inWork: 0 });
   }
 
-  /** `answered` is called once, never before the call has returned. */
+  /**
+   * Sends an RPC with a timeout of `patienceMs`. `answered` is called exactly once, and never synchronously.
+   */
   ask(peer: WorkerId, kind: string, body: Uint8Array, patienceMs: number, answered: Answered): void {
     const { clock, send, isConnected } = this.options;
     const id = this.nextId;
@@ -94,7 +103,7 @@ export class Questions {
 
   private take(from: WorkerId, { id, result, body }: PeerMessageOf<'answer'>): void {
     if (this.open.get(id)?.peer !== from) return;
-    // Whoever keeps it would keep much more than this: see `byte-arena.ts`.
+    // Copy the body, which would otherwise keep a much larger buffer alive. See `byte-arena.ts`.
     if (result === 'answered') this.settle(id, body.slice());
     else this.settle(id, result === 'unknownKind' ? 'unsupported' : 'overloaded');
   }
@@ -115,7 +124,8 @@ export class Questions {
       });
     } catch (error) {
       if (!(error instanceof WireError)) throw error;
-      // Another release may ask in another form: that ends no stream, which writes share.
+      // Another release may use a different request format. That must not close the connection, which writes
+      // also use.
       known.inWork -= 1;
       send(from, { type: 'answer', id, result: 'unknownKind', body: noBody });
     }

@@ -1,4 +1,4 @@
-/** A client's request on its way: what the coordinator remembers from its arrival to its one answer. */
+/** The coordinator's state for one client request, from its arrival to its response. */
 import type {
   NotAppliedReason,
   ReadOperation,
@@ -9,9 +9,11 @@ import type {
 import type { WorkerId } from '../../core/ring/ring-record.js';
 
 /**
- *   waiting --> asked (this worker's replica, or a peer) --> finished
+ * The stages of a request:
+ *
+ *   waiting --> local or forwarded --> finished
  *      ^          |
- *      +----------+  not applied, and worth another try
+ *      +----------+  not applied, and retryable
  */
 type Stage =
   | { type: 'waiting'; retryAt: number; ringVersion: number; roomTo?: WorkerId }
@@ -20,18 +22,18 @@ type Stage =
   | { type: 'finished' };
 
 interface RequestState {
-  /** -1 until the first ring is known. */
+  /** The partition of the key, or -1 until a ring is available. */
   partition: number;
   deadline: number;
   stage: Stage;
   attempts: number;
-  /** Of the record that the last attempt was routed by; 0 before the first. */
+  /** The epoch used to route the last attempt, or 0 before the first. */
   epochTried: number;
   pauseMs: number;
-  /** Why the last attempt came to nothing. */
+  /** Why the last attempt failed. */
   reason: NotAppliedReason;
   detail: string;
-  /** Its neighbours by arrival. */
+  /** The previous and next requests in arrival order. */
   earlier: Request | null;
   later: Request | null;
 }
@@ -40,7 +42,10 @@ export interface WriteRequest extends RequestState {
   kind: 'write';
   operation: WriteOperation;
   done: (outcome: WriteOutcome) => void;
-  /** An attempt ended with its outcome unknown: from then on nothing proves that it was not applied. */
+  /**
+   * True once an attempt has ended with an unknown outcome. The write can then never be reported as not
+   * applied.
+   */
   mayBeApplied: boolean;
 }
 
@@ -48,7 +53,7 @@ export interface ReadRequest extends RequestState {
   kind: 'read';
   operation: ReadOperation;
   done: (outcome: ReadOutcome) => void;
-  /** Their numbers, where it was asked again before there was an answer. */
+  /** The numbers of the earlier attempts that were retried before they got a response. */
   earlierQuestions: readonly number[];
 }
 
@@ -108,13 +113,16 @@ export function valueBytes(request: Request): number {
   return request.kind === 'write' ? request.operation.value.length : 0;
 }
 
-/** Of the stream to `peer`, or to any. */
+/**
+ * Returns whether a request is waiting for capacity on the connection to `peer`, or on any connection if
+ * `peer` is omitted.
+ */
 export function isWaitingForRoom({ stage }: Request, peer?: WorkerId): boolean {
   if (stage.type !== 'waiting' || stage.roomTo === undefined) return false;
   return peer === undefined || stage.roomTo === peer;
 }
 
-/** Any replica may answer it. */
+/** Returns whether any voter may serve the request. */
 export function isForAnyVoter(request: Request): boolean {
   return (
     request.kind === 'read' &&
@@ -122,14 +130,17 @@ export function isForAnyVoter(request: Request): boolean {
   );
 }
 
-/** Refusals that pass: a newer ring, a peer that comes back or a moment's patience changes them. */
+/**
+ * Returns whether a rejection is transient, so that a newer ring, a reconnected peer or a short wait may
+ * resolve it.
+ */
 export function isWorthRetrying(reason: NotAppliedReason): boolean {
   return reason === 'moved' || reason === 'moving' || reason === 'noQuorum' || reason === 'unavailable';
 }
 
 /**
- * What a write may be told after an attempt whose outcome is unknown: only what holds whether or not that one
- * applied.
+ * Adjusts an outcome for a write that had an earlier attempt with an unknown outcome. It keeps only outcomes
+ * that are true whether or not that attempt was applied.
  */
 export function afterUnknown(outcome: WriteOutcome): WriteOutcome {
   if (outcome.type === 'applied' || outcome.type === 'unknown') return outcome;
@@ -137,7 +148,7 @@ export function afterUnknown(outcome: WriteOutcome): WriteOutcome {
   return { type: 'unknown', reason: 'an earlier attempt was handed out and its outcome was not learnt' };
 }
 
-/** The answer to a request whose time is up. */
+/** Returns the outcome of a write that has reached its deadline. */
 export function writeTimedOut(request: WriteRequest, deadlineMs: number): WriteOutcome {
   if (request.stage.type !== 'waiting')
     return { type: 'unknown', reason: `handed to a replica, no answer within ${deadlineMs} ms` };

@@ -1,7 +1,6 @@
 /**
- * Who can answer a request for a partition, as far as this worker knows: a decision from the ring and from
- * which peers are connected. Kept apart from the coordinator so that it can be read, and tested, without its
- * queues.
+ * Selects the worker that can serve a request for a partition, based on the ring and on which peers are
+ * connected. It is separate from the coordinator so that it can be tested without the request queues.
  */
 import type { NotAppliedReason } from '../../core/protocol/operation.js';
 import { commitQuorum } from '../../core/ring/ring-record.js';
@@ -12,7 +11,7 @@ export type Route =
   | { type: 'peer'; peer: WorkerId }
   | { type: 'none'; reason: NotAppliedReason; detail: string };
 
-/** This worker, and which of the others it can reach. */
+/** This worker's ID and its connectivity to peers. */
 export interface KnownPeers {
   id: WorkerId;
   isConnected(peer: WorkerId): boolean;
@@ -20,7 +19,7 @@ export interface KnownPeers {
 
 const local: Route = { type: 'local' };
 
-/** The primary, or why it cannot be asked. */
+/** Returns the route to the primary, or the reason why it is unreachable. */
 export function routeToPrimary(peers: KnownPeers, partition: number, record: PartitionRecord): Route {
   const primary = record.primary.id;
   if (primary === peers.id) return local;
@@ -29,8 +28,8 @@ export function routeToPrimary(peers: KnownPeers, partition: number, record: Par
 }
 
 /**
- * Any voter: this worker first, then the primary, then the others. `attempt` counts from 0 and goes round, so
- * that one voter that lags does not keep the rest from being asked.
+ * Returns the route to a reachable voter, preferring this worker, then the primary. `attempt` counts from 0
+ * and rotates through the voters, so that one lagging voter cannot block the request.
  */
 export function routeToVoter(
   peers: KnownPeers,

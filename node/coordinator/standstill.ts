@@ -1,16 +1,16 @@
 /**
- * Whether this process has just stood still for long: stopped by a signal, or without memory or processor.
- * What clients sent meanwhile lies in its sockets. They have given up since, and may have had the same writes
- * applied elsewhere, so long ago that the store remembers no idempotency key of them.
- * Applied now, an old value would replace a newer one.
+ * Detects that this process has just resumed from a long pause, caused by a signal or by a lack of memory or
+ * CPU. Requests that clients sent during the pause are still in its socket buffers. Those clients have timed
+ * out and may have retried elsewhere, so long ago that the idempotency records have expired. Applying such a
+ * write now would overwrite a newer value.
  */
 import type { Limits } from '../../core/limits.js';
 
-/** Within this everything that waited has been read. */
+/** Time within which all requests buffered during a pause are assumed to have been read, in milliseconds. */
 const catchUpMs = 1_000;
 /**
- * Of the time for which idempotency keys are remembered at least. The client sends its last repetition when
- * most of that is over, so a short standstill can be enough.
+ * Pause threshold, as a fraction of the minimum retention of idempotency records. A client sends its last
+ * retry when most of that time has passed, so even a short pause can exceed it.
  */
 const longPart = 1 / 6;
 
@@ -25,13 +25,16 @@ export class Standstill {
     this.longMs = longPart * Math.min(idempotencyMs, idempotencyLeastMs);
   }
 
-  /** To be called often. */
+  /** Records that the process is running. Called on every tick. */
   tick(now: number): void {
     if (now - this.tickedAt > this.longMs) this.overSince = now;
     this.tickedAt = now;
   }
 
-  /** Requests may be read before the first tick. */
+  /**
+   * Returns whether a long pause has just ended. This also works before the first tick after the pause, when
+   * requests may already be read.
+   */
   isJustOver(now: number): boolean {
     return now - this.tickedAt > this.longMs || now - this.overSince < catchUpMs;
   }

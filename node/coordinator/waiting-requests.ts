@@ -1,6 +1,6 @@
 /**
- * Requests that came to nothing so far, and what each waits for: a moment, a newer ring, a connection, or
- * room on the way to a peer.
+ * The requests that are waiting for a retry. Each waits for a backoff delay, a newer ring, a peer connection,
+ * or capacity on a connection.
  */
 import type { NotAppliedReason } from '../../core/protocol/operation.js';
 import type { RingRecord, WorkerId } from '../../core/ring/ring-record.js';
@@ -17,7 +17,8 @@ export class WaitingRequests {
   constructor(private readonly options: CoordinatorOptions) {}
 
   /**
-   * Until a ring of `ringVersion` (if it is newer than this worker's), a connection, or a moment has passed.
+   * Pauses a request until its backoff elapses, a peer connects, or the ring reaches `ringVersion` (if that
+   * is newer than this worker's).
    */
   pause(request: Request, reason: NotAppliedReason, detail: string, ringVersion: number): void {
     const { clock, local } = this.options;
@@ -30,7 +31,10 @@ export class WaitingRequests {
     this.requests.add(request);
   }
 
-  /** Until there is room on the way to the peer: then `send` is called, unless something else came first. */
+  /**
+   * Pauses a request until the connection to `peer` has capacity. Then calls `send`, unless the request has
+   * been retried or has timed out.
+   */
   pauseForRoom(request: Request, peer: WorkerId, send: () => void): void {
     const stage = { type: 'waiting', retryAt: Infinity, ringVersion: 0, roomTo: peer } as const;
     Object.assign(request, { stage, reason: 'overloaded', detail: `too much waits to be sent to ${peer}` });
@@ -46,22 +50,22 @@ export class WaitingRequests {
     if (this.requests.size > 0) this.requests.delete(request);
   }
 
-  /** Requests whose moment has passed. */
+  /** Yields the requests whose backoff has elapsed. */
   due(now: number): Iterable<Request> {
     return this.those(({ stage }) => stage.type === 'waiting' && stage.retryAt <= now);
   }
 
-  /** A peer has connected: requests that may need it. */
+  /** Yields the requests that a new peer connection may unblock. */
   forConnection(): Iterable<Request> {
     return this.those((request) => request.reason !== 'moving' && !isWaitingForRoom(request));
   }
 
-  /** The stream to the peer has ended, and with it the wait of these for room on it. */
+  /** Yields the requests that were waiting for capacity on a connection that has closed. */
   forRoomTo(peer: WorkerId): Iterable<Request> {
     return this.those((request) => isWaitingForRoom(request, peer));
   }
 
-  /** Requests that wait for this ring, or whose partition has another configuration in it. */
+  /** Yields the requests that were waiting for this ring, or whose partition has another epoch in it. */
   forRing(ring: RingRecord): Iterable<Request> {
     return this.those(({ stage, partition, epochTried }) => {
       const wanted = stage.type === 'waiting' ? stage.ringVersion : 0;
@@ -69,7 +73,7 @@ export class WaitingRequests {
     });
   }
 
-  /** Each is looked at when its turn comes: what is done with one may change others. */
+  /** Checks each request just before yielding it, because handling one request can change others. */
   private *those(test: (request: Request) => boolean): Generator<Request> {
     for (const request of [...this.requests]) if (this.requests.has(request) && test(request)) yield request;
   }

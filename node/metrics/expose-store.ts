@@ -1,4 +1,7 @@
-/** The store as series: what its threads measured, and what the file system says when somebody asks. */
+/**
+ * Registers the metrics of the local store: the stats of its storage threads, and file system usage, which is
+ * read at scrape time.
+ */
 import { stat, statfs } from 'node:fs/promises';
 import path from 'node:path';
 import type { StatsFs } from 'node:fs';
@@ -46,12 +49,12 @@ async function diskBytes(folder: string, blocksOf: (found: StatsFs) => number): 
     const found = await statfs(folder);
     return blocksOf(found) * found.bsize;
   } catch {
-    // Nothing is known of it; all the rest is worth telling.
+    // Report the value as unknown rather than fail the whole scrape.
     return NaN;
   }
 }
 
-/** A write-ahead log comes and goes. */
+/** Returns the size of a file, or 0 if it cannot be read. A WAL file does not always exist. */
 async function sizeOf(file: string): Promise<number> {
   try {
     return (await stat(file)).size;

@@ -1,4 +1,4 @@
-/** The worker's state as series, read from its parts when somebody asks. */
+/** Registers the worker's metrics, which are read from its components at scrape time. */
 import { slowestLag } from '../../core/replication/state/replica-lag.js';
 import type { Leader } from '../../core/replication/state/leader.js';
 import type { Replica } from '../../core/replication/state/replica.js';
@@ -20,7 +20,7 @@ export interface ShownWorker {
   peers: { loadOf(peer: WorkerId): { queuedBytes: number; silentForMs: number } | null };
   isLeaving: () => boolean;
   rejected: RejectedConfiguration;
-  /** Monotonic milliseconds. */
+  /** Returns the monotonic time in milliseconds. */
   now: () => number;
 }
 

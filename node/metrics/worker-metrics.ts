@@ -1,4 +1,4 @@
-/** Everything that a worker measures. `docs/monitoring.md` is generated from this list. */
+/** Declarations of all worker metrics. `docs/monitoring.md` is generated from them. */
 import { configurationKinds } from '../../core/protocol/configuration-kind.js';
 import { batchBuckets, latencyBuckets } from '../../core/distribution.js';
 import { counter, gauge, histogram, perPartition } from '../../platform/metrics/declaration.js';
@@ -18,7 +18,7 @@ export const failureReasons = [
 export const writePhases = ['queue', 'local_fsync', 'first_backup', 'reply'] as const;
 const directions = ['sent', 'received'] as const;
 
-/** What clients see. */
+/** Metrics of client requests and connections. */
 export const requestMetrics = {
   requests: counter(
     'kvorum_requests_total',
@@ -84,7 +84,7 @@ export const requestMetrics = {
   ),
 };
 
-/** Who is let in. */
+/** Metrics of authentication and authorization. */
 export const accessMetrics = {
   wouldRefuse: counter(
     'kvorum_would_refuse_total',
@@ -110,7 +110,7 @@ export const accessMetrics = {
   ),
 };
 
-/** What a worker does as primary and as backup. */
+/** Metrics of replication, in the primary and follower roles. */
 export const replicationMetrics = {
   quorumWrite: histogram(
     'kvorum_quorum_write_seconds',
@@ -218,7 +218,7 @@ export const replicationMetrics = {
   leaving: gauge('kvorum_leaving', '1 while this worker is stopping and hands its primaries over.'),
 };
 
-/** The store on the disk. */
+/** Metrics of the local store and its disk. */
 export const storageMetrics = {
   batch: histogram(
     'kvorum_log_commit_entries',
@@ -290,7 +290,7 @@ export const storageMetrics = {
   ),
 };
 
-/** Streams to the other workers. */
+/** Metrics of the connections to other workers. */
 export const peerMetrics = {
   connected: gauge(
     'kvorum_peer_connected',
@@ -309,7 +309,7 @@ export const peerMetrics = {
   ),
 };
 
-/** Only with `--metrics-per-partition`. */
+/** Per-partition metrics, exposed only with `--metrics-per-partition`. */
 export const partitionMetrics = {
   primary: perPartition(gauge('kvorum_partition_primary', '1 on the worker that serves the partition.')),
   epoch: perPartition(gauge('kvorum_partition_epoch', 'Newest epoch that the replica here is synced in.')),

@@ -1,15 +1,16 @@
 /**
- * The folder in which a store is made from a backup, inside the worker's own, and how it takes the place of
- * the empty one. All names are of files that are whole when they appear.
+ * Manages the subdirectory of the data directory in which a local store is restored from a backup, and swaps
+ * that store in for the empty one. The marker files are written atomically.
  *
- *   restored/order.json    what was begun, and the backup it is from
- *   restored/log.db …      the store as far as it has come
- *   restored/whole.json    its id: nothing is missing
- *   restored/take          the ring names it: the next start of the worker takes it
- *   restored-ID/…          the same, whole, and then another one was ordered
+ *   restored/order.json    the restore in progress and its source backup
+ *   restored/log.db …      the local store as restored so far
+ *   restored/whole.json    its ID, written when it is complete
+ *   restored/take          the ring lists it, so the next boot swaps it in
+ *   restored-ID/…          a complete local store that a later command superseded
  *
- * A store that was called whole may be in a ring that this worker has not heard of yet, while another
- * controller, who does not know of that ring either, orders a new one. So it stays until there is a ring.
+ * A local store that was reported as complete may already be in a ring that this worker has not received,
+ * while another controller that does not know that ring either commands a new restore. Complete local stores
+ * are therefore retained until the worker has a ring.
  */
 import {
   closeSync,
@@ -46,24 +47,27 @@ export class RestoredStore {
     this.folder = path.join(dataDir, name);
   }
 
-  /** Null if there is none, or nothing that can be gone on with. */
+  /** Returns the restore that was started, or null if there is none that can be resumed. */
   begun(): BegunRestore | null {
     return readIn(this.folder, 'order.json') as BegunRestore | null;
   }
 
-  /** Its id, once nothing is missing; '' until then. */
+  /** The ID of the restored local store, or '' until it is complete. */
   get storeId(): string {
     return idIn(this.folder);
   }
 
-  /** Of all that were called whole. */
+  /** The IDs of all complete local stores. */
   get wholeIds(): string[] {
     return this.folders()
       .map(idIn)
       .filter((id) => id !== '');
   }
 
-  /** What was begun with another order gives way to it; what is whole stays beside it. */
+  /**
+   * Starts a restore, unless the same one is in progress. A different one is deleted if it is incomplete, and
+   * retained otherwise.
+   */
   begin(begun: BegunRestore): void {
     const before = this.begun();
     if (before !== null && isSame(before, begun)) return;
@@ -78,7 +82,7 @@ export class RestoredStore {
     this.write('whole.json', JSON.stringify({ storeId }));
   }
 
-  /** One of `wholeIds`. */
+  /** Marks a local store to be swapped in on the next boot. `storeId` must be one of `wholeIds`. */
   wantTaken(storeId: string): void {
     const folder = this.folders().find((one) => idIn(one) === storeId);
     if (folder !== undefined) writeWhole(folder, 'take', '');
@@ -88,14 +92,17 @@ export class RestoredStore {
     return this.folders().length > 0;
   }
 
-  /** All of them. */
+  /** Deletes all restored local stores. */
   forget(): void {
     for (const folder of this.folders()) rmSync(folder, { recursive: true, force: true });
   }
 
   /**
-   * At a start: the store takes the place of the empty one, which is put aside. Ended at any point, it goes
-   * on with the next. Answers whether it was asked for. @throws StoreLocked, ForeignStore
+   * At startup, swaps in the marked local store and quarantines the empty one. If it is interrupted, the next
+   * boot completes it.
+   *
+   * @returns Whether a local store was marked.
+   * @throws `StoreLocked` or `ForeignStore` if the data directory is in use or belongs to another worker.
    */
   takeIfWanted(clusterId: string, worker: string): boolean {
     const folder = this.folders().find((one) => existsSync(path.join(one, 'take')));
@@ -105,7 +112,8 @@ export class RestoredStore {
       for (const database of databases) {
         const file = path.join(folder, database);
         if (!existsSync(file)) continue;
-        // The table goes first: as long as it is here, the files in use are those of the empty store.
+        // The table is moved first. While it is still here, the files in the data directory belong to the
+        // empty local store.
         if (database === 'table.db') {
           held.refuseOthers(clusterId, worker);
           held.putAside('disowned');
@@ -136,7 +144,7 @@ function idIn(folder: string): string {
   return typeof whole?.storeId === 'string' ? whole.storeId : '';
 }
 
-/** Null for what is not there, or is no JSON. */
+/** Reads a JSON file. Returns null if it is missing or malformed. */
 function readIn(folder: string, file: string): unknown {
   try {
     return JSON.parse(readFileSync(path.join(folder, file), 'utf8'));

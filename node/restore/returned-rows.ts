@@ -1,6 +1,6 @@
 /**
- * Keys of a backup on their way back into a store that runs, as `/v1/import` takes them. What a client cannot
- * write stays behind: versions, answers to idempotency keys, and who holds a job.
+ * Converts the keys of a backup to `/v1/import` rows, for restoring them into a running cluster. State that a
+ * client cannot write is omitted: versions, idempotency records and job claims.
  */
 import { Buffer } from 'node:buffer';
 import { keyText } from '../../core/protocol/entry.js';
@@ -17,17 +17,20 @@ import { valueFields } from '../service/row-form.js';
 
 export interface WantedKeys {
   prefix: Uint8Array;
-  /** Since the instant that the backup shows. */
+  /** Time since the backup's recovery point, in milliseconds. */
   passedMs: number;
   /** The current wall-clock time. */
   wallMs: number;
-  /** Told of each key whose time is over by now: an old session or lock must not begin again. */
+  /**
+   * Called for each key that has expired by now. Such keys are skipped, because an old session or lock must
+   * not be revived.
+   */
   ended: () => void;
 }
 
 type Source = Pick<RestoredPartition, 'rows' | 'logTime'>;
 
-/** Keys that end with others come after all that do not. */
+/** Yields the import rows of one partition. Dependent keys follow all other keys. */
 export function* returnedRows(
   source: Source,
   { prefix, passedMs, wallMs, ended }: WantedKeys,
@@ -58,7 +61,9 @@ export function* returnedRows(
   }
 }
 
-/** Returns a function that finds the deadline of a row. A deadline of an earlier version does not apply. */
+/**
+ * Returns a function that finds the expiry record of a row. A record for an earlier version does not apply.
+ */
 function readDeadlines(
   source: Source,
   prefix: Uint8Array,

@@ -1,6 +1,6 @@
 /**
- * Restores for a worker: starts the program that reads the backup, keeps what it tells, and has the worker
- * take the store that came of it once the ring names that.
+ * Restores a worker's local store from a backup. Starts the loader process, tracks its progress, and restarts
+ * the worker on the restored local store once the ring lists it.
  */
 import { spawn } from 'node:child_process';
 import type { ChildProcess } from 'node:child_process';
@@ -20,13 +20,13 @@ export interface RestorerOptions {
   dataDir: string;
   limits: RememberedLimits;
   clock: Clock;
-  /** The next start takes another store: the process has to end. */
+  /** Exits the process, so that the next boot uses the restored local store. */
   restart: (reason: string) => void;
 }
 
 const program = path.join(import.meta.dirname, 'loader.js');
 const nothing: RestoreState = { failed: '', found: null, made: null };
-/** After a failure, before it is tried again. */
+/** Delay before a failed restore is retried, in milliseconds. */
 const restMs = 3_000;
 const reasonLengthMax = 512;
 
@@ -34,7 +34,7 @@ export class StoreRestorer implements Restorer {
   private readonly store: RestoredStore;
   private state: RestoreState = nothing;
   private child: ChildProcess | null = null;
-  /** What it was started for. */
+  /** The task that the loader was last started with, as JSON. */
   private task = '';
   private wanted = '';
   private restUntil = -Infinity;
@@ -52,12 +52,12 @@ export class StoreRestorer implements Restorer {
   }
 
   take(wanted: string, order: RestoreOrder | null): RestoreState {
-    // What was begun from another backup is of no use.
+    // Discard the progress of a different restore request.
     if (this.wanted !== wanted) this.state = nothing;
     this.wanted = wanted;
     // Final until the request changes or the worker restarts.
     if (isPermanentFailure(this.state.failed)) return this.state;
-    // An older order comes from a controller that has not heard of the newer one, and does by this answer.
+    // An older command comes from a controller that has not seen the newer one. This response informs it.
     const isOlder = order !== null && order.epoch < (this.state.made?.epoch ?? 0);
     if (!isOlder && !this.isDone(order)) this.start(wanted, order);
     return this.state;
@@ -118,7 +118,7 @@ export class StoreRestorer implements Restorer {
     this.restUntil = this.options.clock.now() + restMs;
   }
 
-  /** `storeId`: of the store in use. */
+  /** Restarts the worker if the ring lists a restored local store. `storeId` identifies the one in use. */
   ringChanged(ring: RingRecord, storeId: string): void {
     const { worker, restart } = this.options;
     if (!this.mayBeNamed) return;
@@ -127,13 +127,13 @@ export class StoreRestorer implements Restorer {
       this.store.wantTaken(named);
       return restart('the ring names the store that was made from a backup');
     }
-    // There is a ring without it: nobody will ask for it any more.
+    // The ring needs no restored local store, so none will be requested again.
     this.mayBeNamed = false;
     this.close();
     if (this.store.exists) this.store.forget();
   }
 
-  /** The loader ends with its worker. */
+  /** Kills the loader, which must not outlive its worker. */
   close(): void {
     this.child?.kill('SIGKILL');
     this.child = null;

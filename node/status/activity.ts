@@ -1,6 +1,6 @@
 /**
- * What a worker tells of its last minutes and of its disk to whoever looks: the controller's live page, or a
- * person. Read when somebody asks, not before.
+ * A worker's recent write statistics and disk usage, for the status page and for administrators. They are
+ * read on demand.
  */
 import { readdir, stat, statfs } from 'node:fs/promises';
 import path from 'node:path';
@@ -8,20 +8,22 @@ import { slotMs } from '../../core/snapshot/latency-history.js';
 import type { LatencyHistory, SlotCounts } from '../../core/snapshot/latency-history.js';
 
 export interface DiskUsage {
-  /** Of the worker's files. */
+  /** Total size of the files in the data directory. */
   usedBytes: number;
-  /** What an ordinary user may still write to their disk. */
+  /** Disk space available to unprivileged users. */
   freeBytes: number;
 }
 
 export interface Activity {
   worker: string;
-  /** Differs between two runs of a worker: counts begin anew with each. */
+  /** The run ID of the worker. The counts restart with each boot. */
   run: string;
   slotMs: number;
-  /** Writes that this worker took from clients, wherever they were led. */
+  /**
+   * Statistics of the writes that this worker received from clients, regardless of which primary served them.
+   */
   slots: SlotCounts[];
-  /** Null if the disk does not say. */
+  /** Null if the disk usage could not be read. */
   disk: DiskUsage | null;
 }
 
@@ -33,7 +35,7 @@ export interface ActivitySource {
   wall: () => number;
 }
 
-/** The slots from number `since` on. */
+/** Returns the worker's activity, with the time slots from number `since` onward. */
 export async function readActivity(source: ActivitySource, since: number): Promise<Activity> {
   const { worker, run, folder, latency, wall } = source;
   const slots = latency.from(since, wall());
@@ -49,7 +51,7 @@ async function readDiskUsage(folder: string): Promise<DiskUsage | null> {
     }
     return { usedBytes, freeBytes: bavail * bsize };
   } catch {
-    // A file that went away meanwhile; the next look finds the rest.
+    // A file may have been deleted during the scan. The next request tries again.
     return null;
   }
 }

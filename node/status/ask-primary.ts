@@ -1,6 +1,7 @@
 /**
- * Where a key lives, as the primary of its partition sees it: it alone knows how far behind the others are.
- * One question, with little patience; whoever asks has a view of its own to fall back on.
+ * Requests a key's placement from the primary of its partition, the only worker that knows the lag of the
+ * other replicas. It makes one attempt with a short timeout, because the caller can fall back on its own
+ * view.
  */
 import { askProcess } from '../../platform/http/ask-process.js';
 import type { ClusterKeys } from '../../platform/stream/cluster-keys.js';
@@ -10,11 +11,14 @@ import type { Explanation } from './status-view.js';
 const timeoutMs = 500;
 const bytesMax = 1024 * 1024;
 
-/** Null if the primary does not answer, or sees another as the primary. */
+/**
+ * Returns the primary's explanation of a key, or null if it does not respond or reports another worker as
+ * primary.
+ */
 export async function askPrimary(
   own: Explanation,
   key: Uint8Array,
-  /** How processes of the cluster speak with each other. */
+  /** The cluster keys that secure communication between processes. */
   keys: ClusterKeys,
 ): Promise<Explanation | null> {
   const url = own.voters.find(({ id }) => id === own.primary)?.url ?? null;

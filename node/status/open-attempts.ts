@@ -1,12 +1,12 @@
 /**
- * Since when attempts at a new configuration have been open, by the rings that this worker was shown.
- * Between two configurations nobody serves a partition: its old primary is fenced, and the new one waits for
- * the ring.
+ * Tracks how long each pending reconfiguration has lasted, according to the rings that this worker has
+ * received. A partition is unavailable between two configurations: its old primary is fenced, and the new one
+ * is waiting for the ring.
  */
 import type { RingRecord } from '../../core/ring/ring-record.js';
 
 export class OpenAttempts {
-  /** `epoch`: of the configuration that is to be replaced. */
+  /** Pending reconfigurations by partition. `epoch` is that of the configuration being replaced. */
   private readonly open = new Map<number, { epoch: number; since: number }>();
 
   ringChanged({ partitions }: RingRecord, now: number): void {
@@ -16,7 +16,7 @@ export class OpenAttempts {
     });
   }
 
-  /** 0 if there is none. */
+  /** Returns the age of a partition's pending reconfiguration in milliseconds, or 0 if there is none. */
   lastsMs(partition: number, now: number): number {
     return now - (this.open.get(partition)?.since ?? now);
   }

@@ -1,6 +1,6 @@
 /**
- * What the worker shows of the cluster: the shapes of `/v1/status` and `/v1/explain`, and how they follow
- * from the ring and from whom this worker can reach. It is one worker's view; the controller's says more.
+ * The responses of `/v1/status` and `/v1/explain` on a worker, derived from the ring and from which peers it
+ * can reach. They reflect only this worker's view; the controller's status is more complete.
  */
 import { httpUrl } from '../../core/address.js';
 import { commitQuorum } from '../../core/ring/ring-record.js';
@@ -14,9 +14,12 @@ import type { Rejection } from './rejected-configuration.js';
 export interface Views {
   ring(): RingRecord | null;
   status(): StatusView;
-  /** Null while there is no ring. */
+  /**
+   * Explains where a key is stored, or returns null if there is no ring yet. `best` prefers the primary's
+   * view.
+   */
   explain(key: Uint8Array, whose: 'own' | 'best'): Promise<Explanation | null>;
-  /** The slots of time from this number on. */
+  /** Returns the worker's activity, with the time slots from number `since` onward. */
   activity(since: number): Promise<Activity>;
 }
 
@@ -25,7 +28,7 @@ export type WorkerState = 'up' | 'unreachable' | 'draining';
 export interface WorkerView {
   id: WorkerId;
   url: string;
-  /** Known of this worker and of those that are connected to it. */
+  /** Process ID. Known only for this worker and its connected peers. */
   pid: number | null;
   state: WorkerState;
   zone: string;
@@ -35,31 +38,31 @@ export interface WorkerView {
 
 export interface PartitionTotals {
   total: number;
-  /** As many voters as the replication factor asks for, and all of them reachable. */
+  /** Partitions with at least as many reachable voters as the replication factor. */
   fullyReplicated: number;
   underReplicated: number;
-  /** Too few voters are reachable, or a reconfiguration that was begun does not come to its end. */
+  /** Partitions with too few reachable voters, or with a stalled reconfiguration. */
   withoutQuorum: number;
-  /** Kept by fewer than three workers, whatever was asked for. */
+  /** Partitions with fewer than three voters, regardless of the configured replication factor. */
   fewCopies: number;
-  /** Being reconfigured, or filling a new replica. */
+  /** Partitions that are being reconfigured or are rebuilding a replica. */
   moving: number;
 }
 
 export interface StatusView {
   ringVersion: number;
   /**
-   * `starting`: no ring yet. `degraded`: every partition can be written, but some lack a replica or have
-   * fewer than three.
+   * `starting` means that there is no ring yet. `degraded` means that all partitions are writable, but some
+   * are under-replicated or have fewer than three replicas.
    */
   phase: 'starting' | 'ready' | 'degraded' | 'unavailable';
   workers: WorkerView[];
   partitions: PartitionTotals;
-  /** Stores that lie beside the one in use on the disk of the worker that was asked. */
+  /** The quarantined local stores of the responding worker. */
   putAside: PutAsideTotals;
   /** The configuration that the responding worker rejects. Omitted if there is none. */
   rejectedConfiguration?: (Rejection & { worker: WorkerId })[];
-  /** Whose view this is. */
+  /** The worker that produced this response. */
   seenBy: WorkerId;
 }
 
@@ -67,7 +70,7 @@ export interface VoterView {
   id: WorkerId;
   url: string | null;
   reachable: boolean;
-  /** Entries that it lacks; null where this worker does not know. */
+  /** Number of entries that the voter lacks, or null if this worker does not know. */
   lag: number | null;
 }
 
@@ -78,34 +81,36 @@ export interface Explanation {
   primary: WorkerId;
   voters: VoterView[];
   learners: WorkerId[];
-  /** Voters that must hold a write before it is acknowledged. */
+  /** Number of voters that must store a write before it is acknowledged. */
   quorum: number;
-  /** One more voter could be lost and the key could still be written. */
+  /** True if the key would remain writable after the loss of one more voter. */
   safe: boolean;
   seenBy: WorkerId;
 }
 
-/** A request field: the view of the worker that is asked is wanted, and no other's. */
+/** Request header that asks for the receiving worker's own view, without consulting the primary. */
 export const ownViewField = 'Kvorum-Own-View';
 
-/** What a worker knows besides the ring. */
+/** A worker's local knowledge, in addition to the ring. */
 export interface Perspective {
   id: WorkerId;
   pid: number;
-  /** Clients must use TLS. */
+  /** True if clients must use TLS. */
   isSecure?: boolean;
-  /** The process of a peer that is connected, where that is known. */
+  /** Returns the process ID of a connected peer, or null if it is unknown. */
   pidOf?(peer: WorkerId): number | null;
   isConnected(peer: WorkerId): boolean;
-  /** For how long an attempt at a new configuration has been open; 0 if there is none. */
+  /** Returns the age of a partition's pending reconfiguration in milliseconds, or 0 if there is none. */
   attemptLastsMs(partition: number): number;
-  /** Entries that a voter of this partition lacks, if this worker is its primary; else null. */
+  /**
+   * Returns the number of entries that a voter lacks, or null if this worker is not the partition's primary.
+   */
   lag(partition: number, voter: WorkerId): number | null;
   putAside: PutAsideTotals;
   rejections?(): Rejection[];
 }
 
-/** No ordinary one takes so long. */
+/** Age at which a pending reconfiguration counts as stalled, in milliseconds. */
 const reconfigurationMs = 10_000;
 
 const noPartitions: Readonly<PartitionTotals> = {
@@ -148,7 +153,10 @@ export function statusView(ring: RingRecord | null, perspective: Perspective): S
   return { ringVersion: ring.version, phase, workers: [...workers.values()], partitions, ...own };
 }
 
-/** `usable`: voters that are reachable, and of a configuration that stands. */
+/**
+ * Adds a partition to the totals. `usable` is its number of reachable voters, or 0 if its reconfiguration is
+ * stalled.
+ */
 function countPartition(
   record: PartitionRecord,
   usable: number,

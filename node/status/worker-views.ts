@@ -1,4 +1,4 @@
-/** What the running worker shows of itself: status pages and probes, read when somebody asks. */
+/** Implements the status endpoints and health probes of a running worker. All state is read on demand. */
 import { readActivity } from './activity.js';
 import type { ActivitySource } from './activity.js';
 import type { OpenAttempts } from './open-attempts.js';
@@ -16,18 +16,18 @@ import type { Probes } from '../../platform/http/probe-routes.js';
 export interface Shown {
   id: WorkerId;
   worker: Worker;
-  /** The process of a connected peer. */
+  /** Returns the process ID of a peer, or null if it is not connected. */
   pidOf: (peer: WorkerId) => number | null;
   isLeaving: () => boolean;
-  /** It has rules to follow, and does not know them. */
+  /** Returns true if access control is enabled but no access policy is loaded. */
   isClosed: () => boolean;
   tls: { readonly mode: TlsMode; readonly isClosed: boolean };
   rejected: RejectedConfiguration;
-  /** How it speaks with others of the cluster. */
+  /** The cluster keys that secure communication between processes. */
   keys: ClusterKeys;
-  /** Told of each ring that the worker takes up. */
+  /** Updated with each ring that the worker adopts. */
   attempts: OpenAttempts;
-  /** Monotonic milliseconds. */
+  /** Returns the monotonic time in milliseconds. */
   now: () => number;
   activity: ActivitySource;
 }
@@ -73,7 +73,7 @@ function perspectiveOf({ id, worker, pidOf, attempts, now, tls, rejected }: Show
 
 /**
  * Returns true if the worker reaches neither a controller nor a quorum of any partition. A worker that still
- * reaches a controller stays ready: it serves eventual reads, and the controller decides whether it is lost.
+ * reaches a controller stays ready: it serves eventual reads, and the controller decides whether it is dead.
  */
 function isIsolated(shown: Shown): boolean {
   if (shown.worker.controllerCount > 0) return false;
@@ -81,7 +81,10 @@ function isIsolated(shown: Shown): boolean {
   return withoutQuorum === total;
 }
 
-/** Live: the event loop turns, or nobody would answer. Losing the quorum must not get a worker killed. */
+/**
+ * Returns the health probes. Liveness requires only a responsive event loop, because losing the quorum must
+ * not get a worker killed.
+ */
 export function workerProbes(shown: Shown): Probes {
   const { worker, isLeaving, isClosed, tls } = shown;
   return {

@@ -1,6 +1,6 @@
 /**
- * A write as spans on its primary: `commit` from its arrival there to its outcome, in it `queue` (until it
- * was handed out) and `replicate` (until a quorum held it durably: the own disk and the first backup).
+ * Traces writes on the primary. The `commit` span lasts from arrival to outcome. Its children are `queue`,
+ * until the entry is submitted to the replicas, and `replicate`, until it is durable on a quorum.
  */
 import type {
   ReadOperation,

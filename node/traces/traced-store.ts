@@ -1,6 +1,7 @@
 /**
- * A client's write as spans, on the worker that the client spoke to: `write` as a whole, in it `route` (until
- * there is an answer, wherever the primary is) and `reply` (handing the answer to the connection).
+ * Traces writes on the worker that received them from the client. The `write` span covers the whole request.
+ * Its children are `route`, until the primary's response arrives, and `reply`, for passing the response to
+ * the connection.
  */
 import type {
   ReadOperation,
@@ -59,7 +60,7 @@ export class TracedStore implements Store {
   }
 }
 
-/** Never the key or the value: they are somebody's data. */
+/** Returns the span attributes of a write. They never include the key or the value, which are user data. */
 export function attributesOf(operation: WriteOperation, outcome: WriteOutcome): Attributes {
   const attributes: Attributes = {
     'kvorum.operation': operation.type,
@@ -78,6 +79,7 @@ export function attributesOf(operation: WriteOperation, outcome: WriteOutcome): 
   };
 }
 
+/** Returns the error description for a span, or '' if the write did not fail. */
 export function failureOf(outcome: WriteOutcome): string {
   if (outcome.type === 'notApplied') return outcome.detail;
   return outcome.type === 'unknown' ? outcome.reason : '';

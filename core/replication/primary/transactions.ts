@@ -126,7 +126,7 @@ export function evaluate(
 
 /**
  * Defers a transaction that deletes owners until their dependent keys are deleted; it is then evaluated again.
- * One that observes such a key is rejected instead: it would see the effect of its own deletion, and could
+ * A transaction that observes such a key is rejected: it would see the effect of its own deletion, and could
  * fail although keys are already gone.
  */
 function awaitDependents(transaction: Transaction, state: CurrentState): Evaluated {

@@ -1,11 +1,17 @@
-/** Keys as a tree: what lies further down than one level is listed as one row. */
+/**
+ * Hierarchical listings: keys more than one level below the prefix are grouped into one row per common
+ * prefix.
+ */
 import { Buffer } from 'node:buffer';
 import type { Levels } from '../../../core/protocol/range-query.js';
 import type { RangeRow } from '../../../core/protocol/range-read.js';
 
 const noValue = new Uint8Array(0);
 
-/** The row that stands for the key at this level: itself, or that of all keys that go on like it. */
+/**
+ * Returns the row that represents a key in a hierarchical listing: the key's own row, or one for its common
+ * prefix.
+ */
 export function rowAtLevel(row: RangeRow, { prefix, delimiter }: Levels): RangeRow {
   if (delimiter.length === 0) return row;
   const key = Buffer.from(row.key.buffer, row.key.byteOffset, row.key.length);

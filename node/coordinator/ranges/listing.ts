@@ -1,7 +1,7 @@
 /**
- * One client's question about many keys. Each worker that leads some of the partitions is asked once for the
- * first rows that it has of all of them; what moves meanwhile is asked for again. When every partition has
- * answered, their lists become one.
+ * Executes one range query as a scatter-gather. In each round, every worker involved is queried once for its
+ * first rows across its partitions. Partitions that fail or move are retried. When all partitions have
+ * responded, the results are merged.
  */
 import { decode, encode, WireError } from '../../../core/protocol/wire.js';
 import { rangeFrom } from '../../../core/protocol/key-range.js';
@@ -33,7 +33,9 @@ export const rangeKind = 'range';
 const patienceMs = 1_000;
 const pauseFirstMs = 25;
 const pauseMaxMs = 200;
-/** Of the number of keys that a worker has of a page: one page in thousands needs more. */
+/**
+ * Standard deviations added to a worker's expected share of a page. Only one page in thousands needs more.
+ */
 const deviationsMost = 4;
 
 type Partitions = RangeQuestion['partitions'];
@@ -51,9 +53,9 @@ export class Listing {
   private bytes = 0;
   private count = 0;
   private range;
-  /** Of this round. */
+  /** The responses received in this round. */
   private answers: RangeAnswer[] = [];
-  /** Without an answer in this round; null until there is a ring. */
+  /** Partitions without a response in this round, with the reason. Null until there is a ring. */
   private missing: Map<number, Missing> | null = null;
   private asking = 0;
   private attempts = 0;
@@ -66,7 +68,7 @@ export class Listing {
     private readonly options: ListingOptions,
     private readonly query: RangeQuery,
     private readonly deadline: number,
-    /** Called once. */
+    /** Called exactly once. */
     private readonly done: (result: RangeResult) => void,
   ) {
     this.range = query.range;
@@ -81,7 +83,7 @@ export class Listing {
     else if (this.retryAt <= now) this.ask();
   }
 
-  /** What moved may be found now. */
+  /** Retries a paused listing immediately, because its partitions may be reachable now. */
   retry(): void {
     if (this.retryAt < Infinity) this.ask();
   }
@@ -153,8 +155,9 @@ export class Listing {
   }
 
   /**
-   * Keys are spread evenly, so a worker that leads a third of the partitions has about a third of a page. It
-   * is asked for so much more that few pages need another round, and then for all that is missing.
+   * Returns how many rows to request from a worker that has `share` of the partitions. Keys are spread
+   * evenly, so it has about that share of a page. The first request adds a margin that makes a second round
+   * rare; later requests and hierarchical listings ask for all missing rows.
    */
   private rowsWanted(share: number): number {
     const missing = this.query.limit - this.rows.length;
@@ -225,7 +228,7 @@ export class Listing {
   }
 }
 
-/** Null: it makes no sense, and is asked for again. */
+/** Decodes a response. Returns null if it is malformed, in which case the request is retried. */
 function decodeAnswer(bytes: Uint8Array): RangeAnswer | null {
   try {
     return decode(rangeAnswerCodec, bytes);

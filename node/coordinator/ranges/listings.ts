@@ -1,4 +1,4 @@
-/** Questions about many keys: those of this worker's clients, and the parts that other workers ask for. */
+/** Runs the range queries of this worker's clients, and serves the range requests of other workers. */
 import type { Limits } from '../../../core/limits.js';
 import { rangeAnswerCodec, rangeQuestionCodec } from '../../../core/protocol/range-read.js';
 import { decode, encode } from '../../../core/protocol/wire.js';
@@ -7,7 +7,10 @@ import type { ListingOptions } from './listing.js';
 import { PartitionsPage } from './partitions-page.js';
 import type { RangeQuery, RangeResult } from '../../../core/protocol/range-query.js';
 
-/** Of this worker's clients at once; those with values hold up to a page of them each. */
+/**
+ * Maximum number of concurrent client listings of each kind. Each listing with values holds up to a page of
+ * them in memory.
+ */
 const listingsMax = { keys: 256, values: 24, count: 64 };
 
 export class Listings {
@@ -26,7 +29,9 @@ export class Listings {
     });
   }
 
-  /** `done` is called once; before the call returns only for a refusal. */
+  /**
+   * Starts a listing. `done` is called exactly once. It is called synchronously if the listing is rejected.
+   */
   list(query: RangeQuery, done: (result: RangeResult) => void): void {
     const { wanted } = query;
     if (this.inWork[wanted] >= listingsMax[wanted])
@@ -42,7 +47,7 @@ export class Listings {
     listing.start();
   }
 
-  /** A newer ring is known, or a peer has connected. */
+  /** Retries paused listings. Call this when a newer ring arrives or a peer connects. */
   retry(): void {
     for (const listing of [...this.open]) listing.retry();
   }

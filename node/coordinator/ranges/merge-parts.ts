@@ -1,4 +1,4 @@
-/** What several partitions, or several workers, have of a range, as one list. */
+/** Merges the range results of several partitions or workers into one ordered list. */
 import { keyText } from '../../../core/protocol/entry.js';
 import { placeBehind } from '../../../core/protocol/range-read.js';
 import type { RangePart, RangeRow } from '../../../core/protocol/range-read.js';
@@ -9,8 +9,8 @@ import { holds } from '../../../core/rules.js';
 export type ListedPart = Pick<RangePart, 'rows' | 'next'>;
 
 /**
- * The first `limit` rows of all parts. Beyond the place where the first part was cut short nobody knows what
- * it has, so the list ends there at the latest.
+ * Returns the first `limit` rows of all parts. The result ends no later than the earliest point at which a
+ * part was truncated, because that part may have unread rows beyond it.
  */
 export function mergeParts(parts: readonly ListedPart[], limit: number, isReverse: boolean): ListedPart {
   const next = boundaryOf(parts, isReverse);
@@ -23,7 +23,7 @@ export function mergeParts(parts: readonly ListedPart[], limit: number, isRevers
   return { rows: rows.slice(0, limit), next: placeBehind(last, isReverse) };
 }
 
-/** The place where the first part ends that was cut short; null if none was. */
+/** Returns the earliest position, in read order, at which a part was truncated, or null if none was. */
 function boundaryOf(parts: readonly ListedPart[], isReverse: boolean): Uint8Array | null {
   const takesSmallest = isReverse !== holds('cut-partitions-bound-the-page');
   let found: { place: Uint8Array; text: string } | null = null;
@@ -36,7 +36,10 @@ function boundaryOf(parts: readonly ListedPart[], isReverse: boolean): Uint8Arra
   return found?.place ?? null;
 }
 
-/** Each part is in order, so what follows its first row behind the place is behind it too. */
+/**
+ * Collects the rows that precede `next`. Each part is ordered, so its scan stops at the first row beyond that
+ * position.
+ */
 function rowsUpTo(parts: readonly ListedPart[], next: Uint8Array | null, isReverse: boolean): NamedRow[] {
   const place = next === null ? null : keyText(next);
   const found: NamedRow[] = [];
@@ -50,7 +53,7 @@ function rowsUpTo(parts: readonly ListedPart[], next: Uint8Array | null, isRever
   return found;
 }
 
-/** Keys of one level further down lie in many partitions, and are listed once. */
+/** Returns false for a repeated common prefix. Its keys span many partitions, but it is listed only once. */
 function isFirstOfItsKind(row: RangeRow, at: number, rows: readonly RangeRow[]): boolean {
   const before = rows[at - 1];
   if (row.version !== null || before?.version !== null) return true;

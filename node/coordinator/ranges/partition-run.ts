@@ -1,4 +1,4 @@
-/** What was read so far of a range in one partition of this worker. */
+/** The scan state of a range read in one local partition. */
 import { keyText } from '../../../core/protocol/entry.js';
 import { rangeFrom } from '../../../core/protocol/key-range.js';
 import type { NotApplied } from '../../../core/protocol/operation.js';
@@ -12,7 +12,7 @@ import type {
 } from '../../../core/protocol/range-read.js';
 import { rowAtLevel } from './levels.js';
 
-/** Keys that one step of a count looks at. */
+/** Number of keys that one step of a count scans. */
 const countedAtOnce = 20_000;
 
 export class PartitionRun {
@@ -26,9 +26,9 @@ export class PartitionRun {
     readonly epoch: number,
     private readonly question: RangeQuestion,
     private readonly wanted: Wanted,
-    /** Where to go on; null if nothing is left. */
+    /** The position at which to resume, or null if the range is exhausted. */
     public next: Uint8Array | null,
-    /** Rows that are enough for now. */
+    /** Number of rows at which the scan pauses. */
     public enough: number,
   ) {}
 
@@ -37,12 +37,12 @@ export class PartitionRun {
     return this.rows.length >= this.enough || this.isFull;
   }
 
-  /** No more values fit the answer. */
+  /** True if the values have reached the response size limit. */
   get isFull(): boolean {
     return this.bytes >= this.question.bytesMax;
   }
 
-  /** The next step; only while something is left. */
+  /** Returns the read that continues the scan at `next`. */
   step(next: Uint8Array): RangeRead {
     const { start, end, isReverse, bytesMax, consistency } = this.question;
     return {
@@ -68,7 +68,7 @@ export class PartitionRun {
   private add(row: RangeRow): void {
     const last = this.rows.at(-1);
     if (row.version === null) {
-      // What else goes on like this need not be read.
+      // Skip the remaining keys with this common prefix.
       const behind = placeBehind(row, this.question.isReverse);
       if (this.next !== null) this.next = this.furthest(this.next, behind);
       if (last?.version === null && keyText(last.key) === keyText(row.key)) return;

@@ -1,7 +1,7 @@
 /**
- * The first rows of a range that this worker's replicas have, from the partitions that it is asked for. Few
- * are read of each at first: keys are spread evenly. Where that is not enough, the partition that was cut
- * short first bounds the list, and it alone is read further.
+ * Reads the first rows of a range from several local partitions. Keys are spread evenly, so only a few rows
+ * are read from each partition at first. If that does not fill the page, only the partition whose truncation
+ * bounds the result is read further.
  */
 import { withTimeLeft } from '../../../core/protocol/deadline-rows.js';
 import { keyText } from '../../../core/protocol/entry.js';
@@ -19,10 +19,13 @@ import type { ListedPart } from './merge-parts.js';
 import { PartitionRun } from './partition-run.js';
 import { readValues } from './read-values.js';
 
-/** More than an even share, so that one look is enough most of the time. */
+/**
+ * Initial read size per partition, relative to an even share. The margin makes one read sufficient in most
+ * cases.
+ */
 const spareShare = 1.5;
 const spareRows = 3;
-/** About, in microseconds. */
+/** Approximate CPU costs, in microseconds. */
 const togetherCost = 10;
 const stepCost = 20;
 const rowCost = 1;
@@ -38,7 +41,7 @@ export class PartitionsPage {
     private readonly local: LocalReplicas,
     private readonly turns: TurnBudget,
     private readonly question: RangeQuestion,
-    /** Called once. */
+    /** Called exactly once. */
     private readonly done: (answer: RangeAnswer) => void,
   ) {
     const { partitions, start, end, isReverse, wanted, limit } = question;
@@ -46,7 +49,7 @@ export class PartitionsPage {
     const share = Math.ceil((limit * spareShare) / partitions.length) + spareRows;
     this.more = isAlone ? limit : Math.min(limit, share);
     const enough = wanted === 'count' ? Infinity : this.more;
-    // Values of many partitions are read when it is known which are needed.
+    // With several partitions, read only keys first, and then the values that are needed.
     const first = wanted === 'values' && !isAlone ? 'keys' : wanted;
     const next = isReverse ? (end ?? placeBehindAll) : start;
     this.runs = partitions.map(
@@ -60,7 +63,7 @@ export class PartitionsPage {
     else this.lookAtAll(first.step(first.next), 0);
   }
 
-  /** What all are asked for first is the same, and the table reads it together. */
+  /** Performs the first read, which is the same for all partitions, so that the table can batch it. */
   private lookAtAll(read: RangeRead, from: number): void {
     for (let at = from; at < this.runs.length; at += thresholds.listingPartitionsPerStep) {
       if (this.turns.isSpent) return this.turns.wait(() => this.lookAtAll(read, at));
@@ -114,7 +117,7 @@ export class PartitionsPage {
     this.readOn(short);
   }
 
-  /** Those that bound the list, if it could be longer. */
+  /** Returns the scans that bound the merged result and must continue, or none if the page is complete. */
   private runsToReadOn(answering: readonly PartitionRun[], { rows, next }: ListedPart): PartitionRun[] {
     if (next === null || rows.length >= this.question.limit) return [];
     const place = keyText(next);

@@ -1,6 +1,7 @@
 /**
- * The values of keys that were listed without them, as many as fit. A key that is gone by now is left out,
- * one that was written since comes as it is now: either was so at some moment of the call.
+ * Reads the values of listed keys, up to the response size limit. A key that has since been deleted is
+ * omitted, and one that has been overwritten is returned in its new version. Either state existed at some
+ * point during the request.
  */
 import { partitionOf } from '../../../core/ring/hash.js';
 import { ownerOf } from '../../../core/protocol/expiry.js';
@@ -11,7 +12,7 @@ import type { LocalReplicas } from '../../ports.js';
 import type { TurnBudget } from '../../turn-budget.js';
 import type { ListedPart } from './merge-parts.js';
 
-/** About, in microseconds. */
+/** Approximate CPU cost of one read, in microseconds. */
 const readCost = 10;
 
 export interface RefusedPartition {
@@ -33,7 +34,8 @@ export function readValues(
   const found: { row: RangeRow; partition: number }[] = [];
   let bytes = 0;
   const finish = (place: Uint8Array | null) => {
-    // Of a partition that refuses, nothing is told: it is asked for again as a whole.
+    // Omit all rows of a partition that rejected a read, because the caller retries that partition from the
+    // start.
     const told = found.filter(({ partition }) => !refusals.has(partition)).map(({ row }) => row);
     const refused = [...refusals].map(([partition, refusal]) => ({ partition, refusal }));
     done({ rows: told, next: place }, refused);
