@@ -1,4 +1,4 @@
-"""Stores and reads back with the client that openapi-generator makes for Python."""
+"""Writes and reads back values with the generated Python client."""
 import os
 
 import openapi_client

@@ -1,7 +1,7 @@
 /**
- * All disks are restored, each from another instant, as a loop over volume snapshots leaves them. Each lacks
- * what the others saw it acknowledge, so nobody can tell what is missing. A person accepts that by the code
- * in the status.
+ * Tests unsafe recovery after every disk is restored from a snapshot taken at a different time. Each disk
+ * lacks writes that its peers saw it acknowledge, so the cluster cannot determine what is missing. An
+ * administrator confirms the data loss with the code from the status.
  */
 import { rmSync } from 'node:fs';
 import { afterEach, expect, it, jest } from '@jest/globals';
@@ -29,44 +29,49 @@ async function fill(running: LoneProcesses, value: string): Promise<void> {
   for (const key of keys) expect([200, 201]).toContain((await running.request(1, key, value))[0]);
 }
 
-it.each(['gone too', 'still there'])('accepted where the ring document is %s', async (document) => {
-  const running = await LoneProcesses.create(workers.length);
-  cluster = running;
-  running.startController();
-  for (const number of workers) running.startWorker(number);
-  await running.until('whole', isWhole);
-  await fill(running, '0');
-  for (const number of workers) {
-    // What peers acknowledged is noted on disk a little later.
-    await sleep(number === 3 ? notedMs : 500);
-    running.snapshot(`worker-${number}`, `snapshot-${number}`);
-    await fill(running, String(number));
-  }
-  if (document === 'still there') {
-    // With each change the document notes how far the stores have come: then it knows the older ones.
-    await sleep(notedMs);
-    await running.kill('worker-3');
-    running.startWorker(3);
-    await sleep(notedMs);
+it.each(['gone too', 'still there'])(
+  'recovers after the data loss is confirmed, when the persisted ring is %s',
+  async (document) => {
+    const running = await LoneProcesses.create(workers.length);
+    cluster = running;
+    running.startController();
+    for (const number of workers) running.startWorker(number);
     await running.until('whole', isWhole);
-  }
-  for (const name of ['controller', ...workers.map((number) => `worker-${number}`)]) await running.kill(name);
-  for (const number of workers) running.restore(`snapshot-${number}`, `worker-${number}`);
-  if (document === 'gone too') rmSync(running.of('controller'), { recursive: true, force: true });
-  running.startController();
-  for (const number of workers) running.startWorker(number);
-  const offered = (state: ClusterState) => (state as Told).acceptableLoss;
-  await running.until('the loss is told', (state) => offered(state) !== null);
-  // Failovers that fail tell of the partitions one after the other.
-  await sleep(12_000);
-  const { code, partitions } = offered(await running.status()) ?? { code: '', partitions: [] };
-  expect(partitions.length).toBeGreaterThan(0);
-  await running.kill('controller');
-  running.startController('--accept-loss', code);
-  await running.until('whole again', isWhole);
-  for (const key of keys) {
-    const [status, value] = await running.request(2, key);
-    expect([status, ['0', '1', '2'].includes(value)]).toEqual([200, true]);
-  }
-  await fill(running, 'after the loss');
-});
+    await fill(running, '0');
+    for (const number of workers) {
+      // Peer acknowledgments are persisted with a short delay.
+      await sleep(number === 3 ? notedMs : 500);
+      running.snapshot(`worker-${number}`, `snapshot-${number}`);
+      await fill(running, String(number));
+    }
+    if (document === 'still there') {
+      // Each ring change records the progress of the local stores, which lets the controller detect stale
+      // disks.
+      await sleep(notedMs);
+      await running.kill('worker-3');
+      running.startWorker(3);
+      await sleep(notedMs);
+      await running.until('whole', isWhole);
+    }
+    for (const name of ['controller', ...workers.map((number) => `worker-${number}`)])
+      await running.kill(name);
+    for (const number of workers) running.restore(`snapshot-${number}`, `worker-${number}`);
+    if (document === 'gone too') rmSync(running.of('controller'), { recursive: true, force: true });
+    running.startController();
+    for (const number of workers) running.startWorker(number);
+    const offered = (state: ClusterState) => (state as Told).acceptableLoss;
+    await running.until('the loss is told', (state) => offered(state) !== null);
+    // Partitions are added to the report one at a time, as their failovers fail.
+    await sleep(12_000);
+    const { code, partitions } = offered(await running.status()) ?? { code: '', partitions: [] };
+    expect(partitions.length).toBeGreaterThan(0);
+    await running.kill('controller');
+    running.startController('--accept-loss', code);
+    await running.until('whole again', isWhole);
+    for (const key of keys) {
+      const [status, value] = await running.request(2, key);
+      expect([status, ['0', '1', '2'].includes(value)]).toEqual([200, true]);
+    }
+    await fill(running, 'after the loss');
+  },
+);

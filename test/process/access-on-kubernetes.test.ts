@@ -1,6 +1,6 @@
 /**
- * Pods and their rights: real workers, the operator's own parts, an API server in this process. What is
- * allowed and taken away reaches every worker, and holds while nobody is there who could say it again.
+ * Tests ServiceAccount authorization with real workers, operator components and an in-process API server.
+ * Grants and revocations reach every worker, and stay in effect while the operator is down.
  */
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
@@ -39,14 +39,14 @@ async function everywhere(status: number, target = '/v1/kv/shop%2F1'): Promise<v
   });
 }
 
-it('nobody is let in before it is known who may do what', async () => {
+it('rejects all requests until the access policy is loaded', async () => {
   await cluster.startOperator();
   expect(await statuses('/readyz', null)).toEqual([503, 503, 503]);
   const refused = await cluster.ask(1, '/v1/kv/a', pod);
   expect(await refused.json()).toMatchObject({ status: 503, code: 'access-unknown' });
 });
 
-it('a pod has what a KvorumAccess allows, at every worker, until it is deleted', async () => {
+it('grants a pod the permissions of a KvorumAccess on every worker until it is deleted', async () => {
   cluster.startAccess();
   await everywhere(403);
   expect(await statuses('/v1/kv/shop%2F1', null)).toEqual([401, 401, 401]);
@@ -62,7 +62,7 @@ it('a pod has what a KvorumAccess allows, at every worker, until it is deleted',
   await everywhere(403);
 });
 
-it('keys come back by a KvorumRestore, whoever may write them', async () => {
+it('restores keys with a KvorumRestore regardless of the access policy', async () => {
   const folder = cluster.processes.of('backups');
   const valueOf = async (key: string) => (await cluster.ask(1, `/v1/kv/shop%2F${key}`, pod)).text();
   allow();
@@ -85,7 +85,7 @@ it('keys come back by a KvorumRestore, whoever may write them', async () => {
   cluster.remove('kvorumaccesses', 'shop');
 });
 
-it('rights hold while API server and operator are away, whatever happens to a disk', async () => {
+it("keeps enforcing the policy without the API server and operator, even if a worker's copy is corrupt", async () => {
   allow();
   await eventually('the status', () => {
     const found = cluster.api.find('apis/kvorum.dev/v1alpha1/kvorumaccesses', 'shop');

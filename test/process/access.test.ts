@@ -1,4 +1,7 @@
-/** `npm start -- --access FILE`, as a person uses it: tokens, a file that is changed, damaged and mended. */
+/**
+ * End-to-end tests of `npm start -- --access FILE`: token authentication, and changed, invalid or deleted
+ * policy files.
+ */
 import { spawnSync } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -37,7 +40,7 @@ afterAll(async () => {
 const ask = (worker: number, target: string, token: string | null, init: RequestInit = {}) =>
   fetch(cluster.workerUrl(worker) + target, { ...init, headers: token === null ? {} : bearer(token) });
 
-/** Returns a condition that holds once every worker answers a read with this status. */
+/** Returns a condition that is met once every worker responds to a read with this status. */
 const allAnswer = (token: string, wanted: number) => async () => {
   const answers = await Promise.all([0, 1, 2].map((worker) => ask(worker, '/v1/kv/shop%2F1', token)));
   return answers.every(({ status }) => status === wanted) || undefined;
@@ -48,13 +51,13 @@ function command(token: string, ...words: string[]) {
   return spawnSync(process.execPath, [path.join(dist, 'cli/main.js'), ...words], { env, encoding: 'utf8' });
 }
 
-it('lets in who has a token, at every worker, and to no other keys', async () => {
+it('authenticates a token on every worker and limits it to its keys', async () => {
   const put = { method: 'PUT', body: 'x' };
   expect((await ask(0, '/v1/kv/shop%2F1', null, put)).status).toBe(401);
   expect((await ask(0, '/v1/kv/shopping', shop, put)).status).toBe(403);
   expect((await ask(0, '/v1/kv/shop%2F1', shop, put)).status).toBe(201);
   for (const worker of [0, 1, 2]) expect((await ask(worker, '/v1/kv/shop%2F1', shop)).status).toBe(200);
-  // Workers ask each other, and the controller asks them, as themselves.
+  // Requests between workers, and from the controller to workers, use internal credentials.
   for (const worker of [0, 1, 2])
     await eventually('the view of the primary', async () => {
       const reply = await ask(worker, '/v1/explain/shop%2F1', shop);
@@ -64,7 +67,7 @@ it('lets in who has a token, at every worker, and to no other keys', async () =>
   expect((await fetch(`${cluster.controller}/v1/status`)).status).toBe(200);
 });
 
-it('works with the command, which also makes tokens', () => {
+it('authenticates the CLI, which can also generate tokens', () => {
   expect(command(shop, 'get', 'shop/1')).toMatchObject({ status: 0, stdout: 'x' });
   expect(command(shop, 'get', 'other').status).toBe(4);
   expect(command('', 'get', 'shop/1').status).toBe(4);
@@ -96,7 +99,7 @@ it('does not send a token in plaintext to the remote controller of a cluster wit
   });
 });
 
-it('ends a watch when the right is taken away, and goes on where the file is damaged', async () => {
+it('keeps the previous policy when the file is invalid, and closes a watch on revocation', async () => {
   const watching = await ask(1, '/v1/watch?prefix=shop/', shop);
   expect(watching.status).toBe(200);
   writeFileSync(file, `${grant('admin', admin, '*')}---\nkind: [`);
@@ -150,7 +153,7 @@ it('rejects all tokens while the file is deleted', async () => {
   await eventually('the token to work again', allAnswer(admin, 200));
 });
 
-it('is closed, and not open, where a worker starts without rules that it can read', async () => {
+it('rejects all requests on a worker that starts with an invalid policy file', async () => {
   writeFileSync(file, 'kind: [');
   const [worker] = (await cluster.status()).workers;
   process.kill(worker?.pid ?? 0, 'SIGKILL');
@@ -169,7 +172,7 @@ it('is closed, and not open, where a worker starts without rules that it can rea
   expect((await fetch(`${cluster.workerUrl(0)}/readyz`)).status).toBe(200);
 });
 
-it('does not start with a file that cannot be used', () => {
+it('refuses to launch with an invalid or missing policy file', () => {
   const damaged = path.join(folder, 'damaged.yaml');
   writeFileSync(damaged, whole.replace('rules:', 'rights:'));
   for (const [given, reason] of [

@@ -1,7 +1,7 @@
 /**
- * Verify and restore on damaged, copied and shared backup targets. Two real clusters write one archive each,
- * with and without encryption. Most tests then read modified copies in process; the last ones run the
- * programs.
+ * Tests verify and restore on corrupt, copied and shared backup targets. Two real clusters write one archive
+ * each, with and without encryption. Most tests then read modified copies in-process; the last ones run the
+ * CLI.
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -156,7 +156,7 @@ describe.each(['plaintext', 'encrypted'] as const)('%s archive', (name) => {
 });
 
 describe('selection', () => {
-  it('does not go back to an earlier mark if the one for the requested time is missing', async () => {
+  it('does not fall back to an earlier restore point if the one for the requested time is missing', async () => {
     const { files } = archives.plaintext;
     const folder = await damagedCopy(archives.plaintext, 'mark', damages.missing);
     const at = files.mark.intactMs + 1;
@@ -176,7 +176,7 @@ describe('selection', () => {
     await expect(restorePrefix(copy, null)).rejects.toThrow(new RegExp(`--backup ${backups.older}$`));
   });
 
-  it('does not mistake marks that are written during the listing for damage', async () => {
+  it('does not report restore points written during the listing as corruption', async () => {
     const { folder, files, latestMs } = archives.plaintext;
     class GrowingTarget extends FolderTarget {
       override async *list(prefix: string) {
@@ -260,7 +260,7 @@ describe('a restoring worker', () => {
       clock: { now: () => now } as Clock,
     });
 
-  it('does not retry after damage, and accepts the suggested point', async () => {
+  it('does not retry after corruption, and accepts the suggested point', async () => {
     const folder = await damagedCopy(archives.plaintext, 'log segment', damages['bit flip in the body']);
     const restorer = restorerIn(fs.mkdtempSync(path.join(work, 'worker-')));
     const load = async (request: Partial<WantedInstant>) => {
@@ -312,7 +312,7 @@ describe('command line', () => {
     output: expect.stringContaining(text) as unknown,
   });
 
-  it('fails on a damaged log, and restores the suggested point', async () => {
+  it('fails on a corrupt log archive, and restores the suggested point', async () => {
     const folder = await damagedCopy(archives.encrypted, 'log segment', damages.truncated);
     const dataDir = path.join(work, 'restored');
     const failed = await start('launcher/restore.js', ['--from', folder, '--data-dir', dataDir]).ended;

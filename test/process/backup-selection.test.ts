@@ -1,4 +1,4 @@
-/** Verify and restore on undamaged targets in unusual states, derived from a recorded archive. */
+/** Tests verify and restore on intact targets in unusual states, derived from a recorded archive. */
 import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import path from 'node:path';
@@ -115,7 +115,7 @@ it("skips another program's manifest in a directory named backups", async () => 
   expect(await verify({})).toMatchObject({ problems: [], warnings });
 });
 
-it('explains marks that have no base backup yet, and suggests a point that can be restored', async () => {
+it('explains restore points that have no base backup yet, and suggests a point that can be restored', async () => {
   const last = await readMark(target, lastMark);
   const [number, wallMs] = [last.number + 1, last.wallMs + 60_000];
   const partitions = last.partitions.map(([epoch, seq]): [number, number, number] => [
@@ -136,7 +136,10 @@ it('explains marks that have no base backup yet, and suggests a point that can b
   expect((await verify({ backup: newest.manifest.id, at: lastMark.wallMs })).problems).toEqual([]);
 });
 
-/** Returns the problems that `verify --all` reports if these marks are deleted after it has listed them. */
+/**
+ * Returns the problems that `verify --all` reports if these restore points are deleted after it has listed
+ * them.
+ */
 async function verifyWhileDeleting(deleted: NamedMark[]): Promise<string[]> {
   class ShrinkingTarget extends FolderTarget {
     override async *list(prefix: string) {
@@ -148,11 +151,11 @@ async function verifyWhileDeleting(deleted: NamedMark[]): Promise<string[]> {
   return (await verify({ all: true })).problems;
 }
 
-it('does not report marks as lost that retention deletes during the verification', async () => {
+it('does not report restore points as lost when retention deletes them during the verification', async () => {
   expect(await verifyWhileDeleting(marks.slice(0, 5))).toEqual([]);
 });
 
-it('reports any other mark that disappears during the verification', async () => {
+it('reports any other restore point that disappears during the verification', async () => {
   const deleted = [...marks.slice(0, 2), ...marks.slice(5, 6)];
   expect(await verifyWhileDeleting(deleted)).toContainEqual(expect.stringContaining('is missing'));
 });

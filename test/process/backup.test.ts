@@ -1,7 +1,4 @@
-/**
- * A backup of a real store while it is written to, as a person makes it: asked for at the terminal,
- * encrypted, then read back.
- */
+/** End-to-end tests of an encrypted backup that is started from the CLI during writes, then read back. */
 import { spawn } from 'node:child_process';
 import { mkdtemp, readdir, rm, truncate, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -20,7 +17,7 @@ jest.setTimeout(300_000);
 const program = path.resolve(import.meta.dirname, '../../cli/main.js');
 let cluster: ProcessCluster;
 let folder: string;
-/** With the private key, which no process of the store knows. */
+/** File with the private key, which no cluster process has. */
 let keyFile: string;
 
 beforeAll(async () => {
@@ -48,9 +45,9 @@ function kvorum(...words: string[]): Promise<{ code: number | null; said: string
   return new Promise((resolve) => child.once('close', (code) => resolve({ code, said, data })));
 }
 
-/** Writes numbered keys one after the other, each only when the one before was acknowledged. */
+/** Writes numbered keys sequentially, each after the previous write was acknowledged. */
 class Writer {
-  /** The last that was acknowledged. */
+  /** Number of the last acknowledged write. */
   written = 0;
   isOver = false;
 
@@ -82,7 +79,7 @@ async function rowsIn(place: string): Promise<Map<number, string>> {
   return rows;
 }
 
-it('shows one instant: all that was written before it, and nothing of what came after', async () => {
+it('captures a consistent point in time, with all earlier writes and no later ones', async () => {
   const writer = new Writer();
   const writing = writer.run();
   while (writer.written < 200) await new Promise((resolve) => setTimeout(resolve, 20));
@@ -99,7 +96,7 @@ it('shows one instant: all that was written before it, and nothing of what came 
   const rows = await rowsIn(place);
   expect(rows.size).toBeGreaterThanOrEqual(before);
   expect(rows.size).toBeLessThanOrEqual(after + 1);
-  // Each row was written after the one before it was acknowledged: so none of them may be missing.
+  // Each row was written after the previous one was acknowledged, so there must be no gaps.
   for (let number = 1; number <= rows.size; number += 1) expect(rows.get(number)).toBe(`value ${number}`);
 
   const verified = await kvorum('verify', place, '--backup-identity', keyFile);
@@ -111,7 +108,7 @@ it('shows one instant: all that was written before it, and nothing of what came 
   expect(await kvorum('verify', place)).toMatchObject({ code: 1 });
 });
 
-it('goes on with others when a worker is killed, and asks nobody to write where they could not', async () => {
+it('completes when a worker is killed, and rejects a directory that the requester cannot write to', async () => {
   const making = kvorum('backup', '--to', path.join(folder, 'two'), '--endpoint', cluster.workerUrl(0));
   process.kill(await cluster.pidOf('worker-2'), 'SIGKILL');
   expect(await making).toMatchObject({ code: 0 });
@@ -124,7 +121,7 @@ it('goes on with others when a worker is killed, and asks nobody to write where 
   expect(await readdir('/etc')).not.toContain('local');
 });
 
-it('brings deleted keys back, and leaves alone what was written since', async () => {
+it('restores deleted keys without overwriting later writes', async () => {
   const url = cluster.workerUrl(0);
   const count = async () => {
     const reply = await fetch(`${url}/v1/keys?prefix=row-1&count=true`);

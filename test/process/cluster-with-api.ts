@@ -1,6 +1,6 @@
 /**
- * Real workers, and of the operator all that brings rights to them, over an API server in this process: its
- * watches, its controller with real streams, and the passes over KvorumAccess objects.
+ * Test cluster of real workers and an in-process API server, with the operator components that deliver the
+ * access policy: the watches, the controller with real peer connections, and the KvorumAccess reconciler.
  */
 import { defaultLimits } from '../../core/limits.js';
 import { formatRunId, ownAbilities } from '../../core/protocol/run-id.js';
@@ -79,7 +79,9 @@ export class ClusterWithApi {
     this.api.handle({ method: 'PATCH', path, query: {}, body: { spec }, contentType });
   }
 
-  /** Its controller makes the ring; who may do what comes with `startAccess`. */
+  /**
+   * Starts the controller and waits for the initial ring. The access policy is not sent until `startAccess`.
+   */
   async startOperator(): Promise<void> {
     const timers = new SystemTimers();
     const transport = new ClientTransport(this.face.config);
@@ -142,7 +144,7 @@ export class ClusterWithApi {
     }));
   }
 
-  /** As the operator does for a KvorumBackup. */
+  /** Creates a backup as the operator does for a KvorumBackup. */
   async backUp(folder: string): Promise<void> {
     const backups = this.operator?.host.backups();
     const begun = backups?.begin({ target: { folder }, withinMs: 60_000, keepUntilMs: 0 });
@@ -152,7 +154,7 @@ export class ClusterWithApi {
     );
   }
 
-  /** Looks after KvorumRestores from now on. */
+  /** Starts reconciling KvorumRestore objects. */
   startRestores(folder: string): void {
     const { operator } = this;
     this.restores = new RestoreKeeper({
@@ -168,7 +170,7 @@ export class ClusterWithApi {
     this.operator?.access.start();
   }
 
-  /** The API server goes as well. */
+  /** Stops the operator and the API server. */
   async stopOperator(): Promise<void> {
     this.restores?.stop();
     this.operator?.access.stop();

@@ -1,6 +1,6 @@
 /**
- * A real cluster for a test: the launcher, a controller and workers as processes of their own, on a folder
- * and ports of their own. Whatever a test leaves behind is killed and removed.
+ * Runs a real cluster for a test: the launcher, a controller and workers as separate processes, with their
+ * own directory and ports. Stopping it kills all processes and deletes the directory.
  */
 import { spawn } from 'node:child_process';
 import type { ChildProcess } from 'node:child_process';
@@ -16,7 +16,7 @@ export interface WorkerStatus {
   url: string;
   storeId: string;
   bootCount: number;
-  /** Null while the controller has no stream to it. */
+  /** Null while the controller is not connected to the worker. */
   pid: number | null;
   state: string;
   primaries: number;
@@ -44,7 +44,10 @@ export interface Placement {
   voters: { id: string }[];
 }
 
-/** The controller, its workers from the next port on, and their peer ports from 100 after. */
+/**
+ * Size of the port range: the controller's port, then the workers' ports, and their peer ports from offset
+ * 100.
+ */
 const portsUsed = 120;
 const launcher = path.resolve(import.meta.dirname, '../../launcher/main.js');
 
@@ -61,7 +64,7 @@ export function isAlive(pid: number): boolean {
   }
 }
 
-/** Polls until `attempt` gives something; what it throws meanwhile is told if it never does. */
+/** Polls until `attempt` returns a defined value. On timeout, throws with the last error as the cause. */
 export async function eventually<T>(
   what: string | (() => string),
   attempt: () => Promise<T | undefined>,
@@ -99,7 +102,7 @@ export class ProcessCluster {
     private readonly environment: Record<string, string>,
   ) {}
 
-  /** `fill` may put a cluster that another run left behind into the folder. */
+  /** Starts a cluster. `fill` can populate the data directory first, for example from an earlier run. */
   static async start(
     options: string[] = [],
     disks: SmallDisks | null = null,
@@ -127,7 +130,7 @@ export class ProcessCluster {
     return at < 0 ? '127.0.0.1' : (this.options[at + 1] ?? '');
   }
 
-  /** Resolves once `isReady` has, or rejects if the launcher ends before. */
+  /** Starts the launcher. Resolves when `isReady` does, and rejects if the launcher exits first. */
   async launch(
     options: readonly string[] = this.options,
     isReady: () => Promise<unknown> = () => this.fullyReplicated(),
@@ -168,26 +171,26 @@ export class ProcessCluster {
     );
   }
 
-  /** @throws Error while the controller has no stream to it */
+  /** Returns the worker's process ID. @throws Error if the controller is not connected to it. */
   async pidOf(worker: string): Promise<number> {
     const found = (await this.status()).workers.find(({ id }) => id === worker);
     if (found === undefined) throw new Error(`no worker ${worker}`);
     return connectedPid(found);
   }
 
-  /** Of all workers. @throws Error while one is not connected */
+  /** Returns the process IDs of all workers. @throws Error if any of them is not connected. */
   async pids(): Promise<number[]> {
     return (await this.status()).workers.map(connectedPid);
   }
 
-  /** Connected again, as another process than the one that ended. */
+  /** Waits until the worker is connected with a process ID other than `ended`. */
   async backAfter(worker: string, ended: number): Promise<void> {
     await eventually(`${worker} is back`, async () =>
       (await this.pidOf(worker)) !== ended ? true : undefined,
     );
   }
 
-  /** Where a key lives, asked of a worker that answers. */
+  /** Returns a key's placement, from the first worker other than `avoid` that responds. */
   async explain(key: string, avoid = ''): Promise<Placement> {
     const { workers } = await this.status();
     for (const worker of workers.filter(({ id }) => id !== avoid)) {
@@ -200,19 +203,19 @@ export class ProcessCluster {
         const { primary } = answer;
         return { ...answer, primary: typeof primary === 'string' ? primary : primary.id };
       } catch {
-        // The next one.
+        // Tries the next worker.
       }
     }
     throw new Error('no worker explains the key');
   }
 
-  /** The launcher and everything it started. */
+  /** Returns the process IDs of the launcher and all of its descendants. */
   async processes(): Promise<number[]> {
     const launched = this.launcherProcess?.pid ?? 0;
     return [launched, ...(await childrenOf(launched))];
   }
 
-  /** kill -9 of all of them, at once. */
+  /** Kills all processes with SIGKILL and waits until they are gone. */
   async killAll(): Promise<void> {
     const pids = await this.processes();
     for (const pid of pids) if (pid > 0 && isAlive(pid)) process.kill(pid, 'SIGKILL');
@@ -231,7 +234,7 @@ export class ProcessCluster {
     await rm(this.folder, { recursive: true, force: true });
   }
 
-  /** Ctrl-C. */
+  /** Sends SIGINT to the launcher, as Ctrl-C does, and returns its exit code. */
   async interrupt(): Promise<number | null> {
     const child = this.launcherProcess;
     if (child === null) throw new Error('not started');
@@ -258,7 +261,7 @@ async function childrenOf(pid: number): Promise<number[]> {
       const parent = Number(text.slice(text.lastIndexOf(')') + 2).split(' ')[1]);
       if (parent === pid) children.push(Number(name), ...(await childrenOf(Number(name))));
     } catch {
-      // Ended meanwhile.
+      // The process has exited in the meantime.
     }
   }
   return children;

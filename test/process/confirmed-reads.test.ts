@@ -1,4 +1,4 @@
-/** A cluster whose workers were told to ask a quorum for each read. */
+/** Tests a cluster that is configured to confirm every read with a quorum. */
 import { afterEach, expect, it, jest } from '@jest/globals';
 import { ProcessCluster } from './cluster.js';
 
@@ -10,7 +10,7 @@ afterEach(async () => {
   cluster = null;
 });
 
-it('answers at every worker, and nothing by a lease', async () => {
+it('serves reads on every worker without using a read lease', async () => {
   cluster = await ProcessCluster.start(['--workers', '3', '--partitions', '8', '--reads', 'confirmed']);
   const urls = [0, 1, 2].map((index) => cluster?.workerUrl(index) ?? '');
   const keys = Array.from({ length: 10 }, (_, index) => `/v1/kv/key-${index}`);

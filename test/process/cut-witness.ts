@@ -1,12 +1,12 @@
 /**
- * Writes and deletes keys, and says of what is found later whether it can be the store as it was at one
- * instant: if an operation is in it, so is every one that had ended before that one began. Nobody else writes
- * to the keys of a client, so each has its operations in order.
+ * Workload and checker for point-in-time consistency. It writes and deletes keys, then checks that a restored
+ * state is a consistent cut: if it includes an operation, it includes every operation that completed before
+ * that one started. Each key has a single writer, so its operations are totally ordered.
  */
 import { sleep } from './cluster.js';
 
 interface Operation {
-  /** Null: deleted. */
+  /** Null for a delete. */
   value: string | null;
   invokedAt: number;
   returnedAt: number;
@@ -20,7 +20,7 @@ export class CutWitness {
   private stopped = false;
   private loops: Promise<void>[] = [];
   private next = 0;
-  /** Of any version that was told. */
+  /** Highest epoch of any version in a response. */
   highestEpoch = 0;
 
   constructor(private readonly urls: readonly string[]) {}
@@ -61,7 +61,8 @@ export class CutWitness {
   }
 
   /**
-   * Undefined if all fits together, and is of an instant between these two. `found`: null for an absent key.
+   * Checks that `found` is the state at some time between `from` and `to`. Returns a description of the
+   * violation, or undefined if there is none. In `found`, null means that a key is absent.
    */
   judge(found: ReadonlyMap<string, string | null>, from: number, to: number): string | undefined {
     let instant = from;

@@ -1,4 +1,4 @@
-/** All processes die at once; folders vanish or come back older than they were. */
+/** Tests recovery after all processes are killed, and after a data directory is deleted or rolled back. */
 import { cp, rm } from 'node:fs/promises';
 import { readdirSync } from 'node:fs';
 import path from 'node:path';
@@ -10,13 +10,13 @@ import { Recorder } from './recorder.js';
 const keys = Array.from({ length: 12 }, (_, index) => `key-${index}`);
 const rounds = Number(process.env.KVORUM_TEST_KILL_ROUNDS ?? 2);
 jest.setTimeout(600_000);
-/** All of the tests do their harm to one cluster, and leave it whole. */
+/** Shared by all tests. Each test injects faults and leaves the cluster fully replicated. */
 let running: ProcessCluster;
 let recorder: Recorder;
 let urls: string[];
 
 beforeAll(async () => {
-  // Long enough to give a worker other files while it is away.
+  // The restart delay leaves time to replace a worker's files while it is down.
   running = await ProcessCluster.start(['--partitions', '64', '--restart-delay', '3000']);
   recorder = new Recorder((await running.status()).partitions.total);
   urls = [0, 1, 2, 3].map((index) => running.workerUrl(index));
@@ -37,16 +37,16 @@ async function writeFor(ms: number): Promise<void> {
 }
 
 /**
- * Everything acknowledged so far must be what the keys show now: the checker sees these reads after all
- * writes.
+ * Reads every key on every worker and checks the history. The reads follow all writes, so they reveal any
+ * lost write.
  */
 async function readAll(): Promise<void> {
   for (const key of keys) for (const url of urls) await recorder.get(url, key);
   expect(checkVersions(recorder.history)).toBeUndefined();
 }
 
-describe('a cluster of processes', () => {
-  it('explains a key through any worker as its primary sees it', async () => {
+describe('a multi-process cluster', () => {
+  it("returns the primary's view of a key's placement from any worker", async () => {
     for (const url of urls) {
       const seen = await eventually('the view of the primary', async () => {
         const view = (await (await fetch(`${url}/v1/explain/key-0`)).json()) as {
@@ -60,7 +60,7 @@ describe('a cluster of processes', () => {
     }
   });
 
-  it(`has every acknowledged write after kill -9 of all processes under load, ${rounds} times`, async () => {
+  it(`keeps every acknowledged write after kill -9 of all processes under load, ${rounds} times`, async () => {
     for (let round = 0; round < rounds; round += 1) {
       const load = writeFor(1_100);
       await sleep(1_000);
@@ -74,7 +74,7 @@ describe('a cluster of processes', () => {
     );
   });
 
-  it('refills a worker whose folder was deleted', async () => {
+  it('rebuilds a worker whose data directory was deleted', async () => {
     await writeFor(1_000);
     const { primary } = await running.explain('key-0');
     const pid = await running.pidOf(primary);
@@ -85,7 +85,7 @@ describe('a cluster of processes', () => {
     await readAll();
   });
 
-  it('never counts a worker whose folder was replaced by an older copy as having what it lost', async () => {
+  it('quarantines and rebuilds a worker whose data directory was rolled back', async () => {
     const { primary } = await running.explain('key-0');
     const folder = folderOf(primary);
     const copy = `${running.folder}-older`;

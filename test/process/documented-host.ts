@@ -1,6 +1,6 @@
 /**
- * A host on which the commands of docs/backup.md are typed: a working directory, a backup directory, and the
- * clusters that `npm start` has started there.
+ * Simulates the host on which a user runs the commands of docs/backup.md: a working directory, a backup
+ * directory, and the clusters that `npm start` has started there.
  */
 import { createHash } from 'node:crypto';
 import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
@@ -118,7 +118,7 @@ export class DocumentedHost {
     mkdirSync(this.backups);
   }
 
-  /** Runs a command to its end. */
+  /** Runs a command and returns its result, even if it fails. */
   attempt(command: string): TypedCommands['ended'] {
     const restore = `${scriptCommand('restore')} ${this.profile.options}`;
     return this.type(`npm() { [ "$1 $2 $3" = "run restore --" ]; shift 3; ${restore} "$@"; }`, command).ended;
@@ -172,7 +172,7 @@ export class DocumentedHost {
     await until('a restore point', (name) => Date.parse(parseLogMarkName(name)?.isoTime ?? '') > nowMs);
   }
 
-  /** Stops all clusters except the first `kept`, in an orderly way. */
+  /** Gracefully stops all clusters except the first `kept`. */
   async stopClusters(kept = 0): Promise<void> {
     for (const { launcher } of this.started.splice(kept)) {
       launcher.child.kill('SIGINT');

@@ -1,4 +1,4 @@
-/** Each example started as a person would, while the worker that leads its keys is killed. */
+/** Runs each example application as a user would, and kills the primary of its keys while it runs. */
 import { spawn } from 'node:child_process';
 import type { ChildProcess } from 'node:child_process';
 import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
@@ -48,7 +48,7 @@ class Program {
     this.child.kill(signal);
   }
 
-  /** The numbers or names behind a word, one a line. */
+  /** Returns the rest of each output line that starts with `word`. */
   lines(word: string): string[] {
     return [...this.output.matchAll(new RegExp(`^${word} (.+)$`, 'gm'))].map(([, rest = '']) => rest);
   }
@@ -63,7 +63,7 @@ function example(name: string, ...words: string[]): Program {
   return new Program([process.execPath, path.join(root, 'dist/examples', `${name}.js`), ...words]);
 }
 
-/** Two copies of a web server, ready. */
+/** Starts two instances of an example web server, and returns their URLs once they are ready. */
 async function servers(name: string): Promise<string[]> {
   const first = await freePorts(2);
   return Promise.all(
@@ -83,10 +83,10 @@ async function killPrimaryOf(key: string): Promise<void> {
 
 const textOf = async (url: string, init?: RequestInit) => (await fetch(url, init)).text();
 
-it('a session is still there, at any server, and reading it writes nothing', async () => {
+it('session-store: a session survives a failover, works on any server, and is not rewritten by reads', async () => {
   const [one = '', other = ''] = await servers('session-store');
   const login = await fetch(`${one}/login/ada`, { method: 'POST' });
-  // The session is stored before the answer is whole.
+  // The session is stored before the response completes.
   expect(await login.text()).toBe('welcome\n');
   const [cookie = ''] = (login.headers.get('set-cookie') ?? '').split(';');
   const key = `sessions/${/s:(.+)\./.exec(decodeURIComponent(cookie))?.[1] ?? ''}`;
@@ -96,12 +96,12 @@ it('a session is still there, at any server, and reading it writes nothing', asy
   expect(await textOf(other, { headers: { cookie } })).toBe('ada\n');
   expect(await textOf(one)).toBe('nobody\n');
   expect((await connect(urls).get(key))?.version).toBe(before?.version);
-  // One of them may not have come back yet.
+  // The killed worker may not have restarted yet.
   const reply = await Promise.any(urls.map((url) => fetch(`${url}/v1/kv/${key}?expires=true`)));
   expect(Number(reply.headers.get('Kvorum-Expires-In'))).toBeGreaterThan(0);
 });
 
-it('a flag changes for all, and is there while the store is busy with itself', async () => {
+it('feature-flags: a change reaches all servers, and flags stay readable during a failover', async () => {
   const places = await servers('feature-flags');
   const shown = () => Promise.all(places.map((place) => textOf(`${place}/ada`)));
   const becomes = (text: string) =>
@@ -116,7 +116,7 @@ it('a flag changes for all, and is there while the store is busy with itself', a
   await becomes('light\n');
 });
 
-it('a limit is exact', async () => {
+it('rate-limit: the limit is exact during a failover', async () => {
   const places = await servers('rate-limit');
   const killed = killPrimaryOf('requests/ada');
   const asked = Array.from({ length: 150 }, (_, at) => fetch(`${places[at % 2] ?? ''}/ada`));
@@ -126,7 +126,7 @@ it('a limit is exact', async () => {
   expect(statuses.filter((status) => status === 429)).toHaveLength(50);
 });
 
-it('one leads at a time, and another goes on after it', async () => {
+it('leader-election: there is one leader at a time, and another takes over when it exits', async () => {
   const copies = [1, 2, 3].map(() => example('leader-election'));
   const reports = () => copies.flatMap((copy) => copy.lines('report').map(Number));
   const untilReport = (number: number) =>
@@ -153,7 +153,7 @@ it('one leads at a time, and another goes on after it', async () => {
   expect(new Set(all).size).toBe(all.length);
 });
 
-it('no job is lost', async () => {
+it('job-queue: no job is lost when a worker and a consumer are killed', async () => {
   const mails = Array.from({ length: 60 }, (_, number) => `mail ${number}`);
   const [first, second] = [example('job-queue'), example('job-queue')];
   const appending = example('job-queue', ...mails);
@@ -182,7 +182,7 @@ interface Container {
   startupProbe?: { exec: { command: string[] } };
 }
 
-it('the files of a pod follow the store', async () => {
+it('config-reload: the files of a pod stay in sync with the keys', async () => {
   const folder = mkdtempSync(path.join(tmpdir(), 'kvorum-pod-'));
   try {
     const text = readFileSync(path.join(root, 'examples/config-reload/pod.yaml'), 'utf8');
@@ -209,7 +209,7 @@ it('the files of a pod follow the store', async () => {
   }
 });
 
-it('the page names every example', () => {
+it('the README lists every example', () => {
   const page = readFileSync(path.join(root, 'examples/README.md'), 'utf8');
   const names = readdirSync(path.join(root, 'examples')).filter((name) => name.endsWith('.ts'));
   expect(names.length).toBeGreaterThan(4);

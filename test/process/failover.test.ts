@@ -1,6 +1,6 @@
 /**
- * One process dies or stands still under load, the others go on: nothing acknowledged is lost, and histories
- * stay linearizable.
+ * Tests process crashes and pauses under load: no acknowledged write is lost, and histories stay
+ * linearizable.
  */
 import { afterAll, beforeAll, describe, expect, it, jest } from '@jest/globals';
 import { eventually, ProcessCluster, sleep } from './cluster.js';
@@ -10,13 +10,13 @@ import { underLoad } from './under-load.js';
 const keys = Array.from({ length: 12 }, (_, index) => `key-${index}`);
 const controllerAwaySeconds = Number(process.env.KVORUM_TEST_CONTROLLER_AWAY_SECONDS ?? 4);
 jest.setTimeout(600_000);
-/** All of the tests do their harm to one cluster; the last one leaves a worker dead. */
+/** Shared by all tests. The last test leaves a worker dead. */
 let running: ProcessCluster;
 let recorder: Recorder;
 let urls: string[];
 
 beforeAll(async () => {
-  // What is killed stays away for so long.
+  // A killed process stays down for this delay.
   const delay = `${controllerAwaySeconds}s`;
   running = await ProcessCluster.start(['--partitions', '64', '--restart-delay', delay]);
   recorder = new Recorder((await running.status()).partitions.total);
@@ -25,20 +25,20 @@ beforeAll(async () => {
 
 afterAll(() => running.stop());
 
-/** Of the workers that are not to be harmed. */
+/** Returns the URLs of all workers except the given one. */
 async function urlsWithout(worker: string): Promise<string[]> {
   return (await running.status()).workers.filter(({ id }) => id !== worker).map(({ url }) => url);
 }
 
-/** Clients work around `act`; resolves to what failed for them. */
+/** Runs `act` under client load and returns the requests that failed. */
 async function failuresDuring(places: string[], act: () => Promise<void>): Promise<Recorder['failures']> {
   const before = recorder.failures.length;
   await underLoad({ recorder, urls: places, keys }, act);
   return recorder.failures.slice(before);
 }
 
-describe('a cluster of processes', () => {
-  it('fails no request while a worker is restarted on purpose', async () => {
+describe('a multi-process cluster', () => {
+  it('fails no request during a graceful worker restart', async () => {
     const { primary } = await running.explain('key-2');
     const pid = await running.pidOf(primary);
     const failures = await failuresDuring(await urlsWithout(primary), async () => {
@@ -49,7 +49,7 @@ describe('a cluster of processes', () => {
     await running.fullyReplicated();
   });
 
-  it(`fails no request while the controller is away for ${controllerAwaySeconds} s`, async () => {
+  it(`fails no request while the controller is down for ${controllerAwaySeconds} s`, async () => {
     const pid = await running.controllerPid();
     const failures = await failuresDuring(urls, async () => {
       process.kill(pid, 'SIGKILL');
@@ -59,7 +59,7 @@ describe('a cluster of processes', () => {
     await running.fullyReplicated();
   });
 
-  it('loses nothing and serves nothing stale when a primary stands still and wakes up', async () => {
+  it('loses no write and serves no stale read when a primary is paused and resumed', async () => {
     const { primary } = await running.explain('key-1');
     const pid = await running.pidOf(primary);
     await failuresDuring(urls, async () => {
@@ -71,7 +71,7 @@ describe('a cluster of processes', () => {
     await running.fullyReplicated();
   });
 
-  it('goes on and becomes fully replicated again without a primary that was killed', async () => {
+  it('fails over and returns to full replication after a primary is killed', async () => {
     expect(await running.interrupt()).toBe(0);
     await running.launch(['--no-restart', '--replacement-delay', '3000']);
     const { primary } = await running.explain('key-0');

@@ -1,6 +1,6 @@
 /**
- * A cluster that was tried with one worker and is started with more: its copies are made while it is used,
- * and nobody is told before that a worker may be lost.
+ * Tests restarting a single-worker cluster with more workers: it adds replicas while serving requests, and
+ * does not claim to tolerate a worker failure until it does.
  */
 import { afterEach, expect, it, jest } from '@jest/globals';
 import { eventually, ProcessCluster } from './cluster.js';
@@ -17,7 +17,7 @@ afterEach(async () => {
   cluster = null;
 });
 
-it('goes from one copy to three under load, and says what it would survive meanwhile', async () => {
+it('grows from one replica to three under load, and reports its fault tolerance accurately', async () => {
   const running = await ProcessCluster.start(['--workers', '1', '--partitions', '64']);
   cluster = running;
   const { phase, partitions } = await running.status();
@@ -37,7 +37,7 @@ it('goes from one copy to three under load, and says what it would survive meanw
     const isServed = now.total > 0 && now.withoutQuorum === 0;
     return (isServed && workers.every(({ state }) => state === 'ready')) || undefined;
   };
-  // The number of workers is the launcher's default, as when nobody thinks of it any more.
+  // Omits `--workers`, so the launcher's default applies.
   await running.launch([], () => eventually('a cluster that can be used', isUsable));
   const urls = [0, 1, 2, 3].map((index) => running.workerUrl(index));
   await underLoad({ recorder, urls, keys }, async () => {
@@ -47,7 +47,7 @@ it('goes from one copy to three under load, and says what it would survive meanw
         const { fewCopies, fullyReplicated, total } = (await running.status()).partitions;
         const isSafe = fewCopies === 0 && fullyReplicated === total;
         if (!isSafe && promise.test(running.output)) {
-          // It may have become so since the status was read.
+          // Replication may have completed since the status was read.
           expect((await running.status()).partitions.fewCopies).toBe(0);
         }
         return isSafe || undefined;

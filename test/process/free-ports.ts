@@ -1,17 +1,17 @@
 /**
- * Ports for a test that starts programs. Test files run side by side: each process of jest has a range of its
- * own, so that two of them never take the same ports between looking and using them.
+ * Finds free ports for tests that start processes. Test files run in parallel, so each Jest worker has its
+ * own range, which avoids races between checking a port and binding it.
  */
 import { createServer } from 'node:net';
 
 const host = '127.0.0.1';
-/** Below the ports that the kernel gives out by itself (32,768 and more). */
+/** The range lies below the kernel's ephemeral ports, which start at 32,768. */
 const firstPort = 12_000;
 const lastPort = 32_000;
 const ranges = 16;
 const rangeSize = (lastPort - firstPort) / ranges;
 
-/** The first of `count` ports in a row that are free now. */
+/** Returns the first of `count` consecutive ports that are currently free. */
 export async function freePorts(count: number): Promise<number> {
   const start = firstPort + (Number(process.env.JEST_WORKER_ID ?? 0) % ranges) * rangeSize;
   for (;;) {

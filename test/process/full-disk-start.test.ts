@@ -1,4 +1,4 @@
-/** A worker whose disk somebody has filled to the last byte starts again, and serves what it holds. */
+/** Tests that a worker restarts and serves its data when its disk is completely full. */
 import { afterEach, expect, jest } from '@jest/globals';
 import { eventually, ProcessCluster } from './cluster.js';
 import { SmallDisks } from './small-disks.js';

@@ -1,6 +1,6 @@
 /**
- * Workers whose disks fill up: a write that cannot be stored is refused as 507, reads go on, and all goes on
- * by itself when there is room again. The processes are real and so is their lack of room.
+ * Tests real worker processes on disks that really fill up: writes are rejected with 507, reads continue, and
+ * writes resume automatically when space is freed.
  */
 import { afterEach, expect, it, jest } from '@jest/globals';
 import { defaultLimits } from '../../core/limits.js';
@@ -38,7 +38,7 @@ async function start(): Promise<Scene> {
   return { running: cluster, recorder, disks, urls };
 }
 
-/** Clients write and read while `act` runs; then the checker looks at all that they and it saw. */
+/** Runs `act` under client load, then checks the history of all requests. */
 async function underLoad({ recorder, urls }: Scene, act: () => Promise<void>): Promise<void> {
   let stopped = false;
   const clients = Array.from({ length: 4 }, () => recorder.clientLoop(urls, keys, () => stopped));
@@ -58,7 +58,7 @@ async function putStatuses({ recorder, urls }: Scene): Promise<number[]> {
   return (await Promise.all(puts)).map(({ status }) => status);
 }
 
-/** A client that keeps writing; resolves when every write of a round gets one of these answers. */
+/** Writes all keys repeatedly until every write of a round returns one of the `wanted` statuses. */
 async function everyPutAnswers(scene: Scene, what: string, wanted: number[]): Promise<void> {
   let seen: number[] = [];
   await eventually(
@@ -74,7 +74,7 @@ async function readEverything({ recorder, urls }: Scene): Promise<void> {
   for (const key of keys) {
     for (const url of urls) {
       const { type } = await recorder.get(url, key);
-      // All that a failing run leaves behind; clients that write fail meanwhile as well.
+      // Includes the read's error in the assertion output. Concurrent writes fail too, so they are skipped.
       const failed = recorder.failures.findLast(({ what }) => !what.startsWith('PUT'));
       const failure = type === 'failed' ? failed?.what : undefined;
       expect({ key, url, type, failure }).toMatchObject({ type: 'found' });
@@ -83,8 +83,8 @@ async function readEverything({ recorder, urls }: Scene): Promise<void> {
   expect(checkVersions(recorder.history)).toBeUndefined();
 }
 
-describeWith('small disks')('full disks of worker processes', () => {
-  it('one: its worker hands its primaries over, and writes go on', async () => {
+describeWith('small disks')('workers with full disks', () => {
+  it('hands over the primaries of a worker with a full disk, and keeps accepting writes', async () => {
     const scene = await start();
     const { running, recorder, disks } = scene;
     await everyPutAnswers(scene, 'every key is written', [200, 201]);
@@ -105,20 +105,20 @@ describeWith('small disks')('full disks of worker processes', () => {
         return full?.diskFull === false || undefined;
       });
     });
-    // What was under way before may have become unknown, and is told so later.
+    // Requests that were already in flight may fail later with an unknown outcome.
     expect(recorder.failures.filter(({ invokedAt }) => invokedAt > handedOverAt)).toEqual([]);
     await running.fullyReplicated();
     await readEverything(scene);
     expect(await running.pids()).toEqual(before);
   });
 
-  it('all: writes are refused as 507, reads go on, and writes go on when there is room again', async () => {
+  it('rejects writes with 507 and serves reads while all disks are full, then recovers', async () => {
     const scene = await start();
     const { running, recorder, disks } = scene;
     await everyPutAnswers(scene, 'every key is written', [200, 201]);
     const before = await running.pids();
     await underLoad(scene, async () => {
-      // A little less than the reserve, which is a twentieth of a small disk.
+      // Leaves slightly less than the reserve, which is 5% of a small disk.
       for (const worker of workers) disks.fill(worker, diskBytes / 21);
       await everyPutAnswers(scene, 'every write is refused', [507]);
       for (const worker of workers) disks.fill(worker);
@@ -133,7 +133,7 @@ describeWith('small disks')('full disks of worker processes', () => {
     expect(await running.pids()).toEqual(before);
   });
 
-  it('all from one moment to the next: nothing acknowledged is lost, and all goes on by itself', async () => {
+  it('loses no acknowledged write and recovers automatically when all disks fill up suddenly', async () => {
     const scene = await start();
     const { running, disks } = scene;
     await everyPutAnswers(scene, 'every key is written', [200, 201]);
@@ -151,7 +151,7 @@ describeWith('small disks')('full disks of worker processes', () => {
     expect(await running.pids()).toEqual(before);
   });
 
-  it('all, filled by clients: deleting makes room for new keys, also when a worker was away then', async () => {
+  it('frees space through deletes after clients fill all disks, even while a worker is paused', async () => {
     const scene = await start();
     const { running, recorder, urls } = scene;
     const filled = await fillByWriting(scene);
@@ -164,7 +164,7 @@ describeWith('small disks')('full disks of worker processes', () => {
     const stopped = await running.pidOf('worker-3');
     process.kill(stopped, 'SIGSTOP');
     try {
-      // Much more than the log may keep for it.
+      // Writes much more than the log can retain for the paused worker.
       for (let round = 0; round < 600; round += 1) {
         await Promise.all(keys.map((key) => recorder.put(urls[round % 2] ?? '', key)));
       }
@@ -179,7 +179,7 @@ describeWith('small disks')('full disks of worker processes', () => {
   });
 });
 
-/** Writes new keys until none is taken any more, also after a while; answers those that were taken. */
+/** Writes new keys until writes are still rejected after a pause. Returns the keys that were accepted. */
 async function fillByWriting({ recorder, urls }: Scene): Promise<string[]> {
   const taken: string[] = [];
   for (let before = -1; taken.length > before;) {
@@ -191,7 +191,7 @@ async function fillByWriting({ recorder, urls }: Scene): Promise<string[]> {
       if (status === 201) taken.push(key);
       refused = status === 507 ? refused + 1 : 0;
     }
-    // What the tables have yet to take is counted, and turns out to need less.
+    // The space estimate for unapplied entries is conservative, so applying them frees some.
     await sleep(2 * defaultLimits.applyDelayMs);
   }
   return taken;

@@ -1,4 +1,4 @@
-/** Under `nohup`, or as a service, a cluster outlives the terminal that it was started in. */
+/** Tests that a cluster started with `nohup` or as a service outlives the terminal that started it. */
 import { afterEach, expect, it, jest } from '@jest/globals';
 import { isAlive, ProcessCluster, sleep } from './cluster.js';
 
@@ -10,7 +10,7 @@ afterEach(async () => {
   cluster = null;
 });
 
-it('goes on when the terminal hangs up that it has nothing to do with', async () => {
+it('ignores SIGHUP when it is not attached to a terminal', async () => {
   cluster = await ProcessCluster.start(['--workers', '3', '--partitions', '8']);
   const pids = await cluster.processes();
   expect(pids).toHaveLength(5);

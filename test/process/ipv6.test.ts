@@ -1,4 +1,4 @@
-/** A cluster on a machine that is reached by IPv6 alone. */
+/** Tests a cluster that listens only on IPv6. */
 import { networkInterfaces } from 'node:os';
 import { afterEach, expect, it, jest } from '@jest/globals';
 import { eventually, ProcessCluster } from './cluster.js';
@@ -14,10 +14,10 @@ afterEach(async () => {
   cluster = null;
 });
 
-// A machine without IPv6 tries the same by the other kind of address.
+// Falls back to IPv4 on a host without IPv6.
 const host = hasIpv6 ? '::1' : '127.0.0.1';
 
-it('forms, and takes every request at every worker', async () => {
+it('starts on an IPv6 address and serves requests on every worker', async () => {
   cluster = await ProcessCluster.start(['--host', host, '--workers', '3', '--partitions', '8']);
   const put = await fetch(`${cluster.workerUrl(0)}/v1/kv/a`, { method: 'PUT', body: 'hello' });
   expect(put.status).toBe(201);
@@ -25,7 +25,7 @@ it('forms, and takes every request at every worker', async () => {
   const { workers } = await cluster.status();
   expect(workers.map(({ url }) => url)).toEqual([0, 1, 2].map((index) => cluster?.workerUrl(index)));
   const url = `${cluster.workerUrl(1)}/v1/kv/greeting`;
-  // A shell takes brackets for a pattern.
+  // The URL must be quoted, because a shell treats brackets as a glob pattern.
   const line = `curl -i ${hasIpv6 ? `'${url}'` : url}`;
   await eventually(line, () => Promise.resolve(cluster?.output.includes(line) === true ? true : undefined));
 });

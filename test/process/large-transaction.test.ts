@@ -16,7 +16,7 @@ async function statusOf(method: string, path: string, body: string): Promise<num
   return response.status;
 }
 
-/** Repeats a request for as long as it returns one of the given statuses. */
+/** Retries a request for as long as it returns one of the given statuses. */
 async function statusAfter(transient: number[], ...request: Parameters<typeof statusOf>): Promise<number> {
   const deadline = Date.now() + 60_000;
   for (;;) {

@@ -1,6 +1,6 @@
 /**
- * A shell that locks the files of a worker, as `sqlite3` does for whoever changes something in them: others
- * serve meanwhile, and the worker goes on by itself.
+ * Tests a worker whose database files are locked by another process, such as a `sqlite3` shell. The other
+ * workers serve its partitions, and it recovers automatically.
  */
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
@@ -19,7 +19,7 @@ afterEach(async () => {
   cluster = null;
 });
 
-it('goes on without a restart, and the others take every write meanwhile', async () => {
+it('hands over its primaries while its files are locked, and recovers without a restart', async () => {
   const running = await ProcessCluster.start(['--workers', '3', '--partitions', '16', '--no-restart']);
   cluster = running;
   const pids = await running.pids();

@@ -1,6 +1,6 @@
 /**
- * A cluster whose processes are started one by one, for tests that take single disks away, copy them and
- * bring them back. Nobody starts again what has ended.
+ * Test cluster without a launcher, for tests that remove, copy and restore individual disks. Each process is
+ * started explicitly and is never restarted automatically.
  */
 import { spawn } from 'node:child_process';
 import type { ChildProcess } from 'node:child_process';
@@ -34,7 +34,7 @@ export class LoneProcesses {
     return new LoneProcesses(await freePorts(2 * peerDistance), workers, clusterId);
   }
 
-  /** Where a worker takes requests. */
+  /** Returns the worker's client port. */
   portOf(worker: number): number {
     return this.port + worker;
   }
@@ -95,7 +95,7 @@ export class LoneProcesses {
     );
   }
 
-  /** A snapshot of a disk that is in use. */
+  /** Copies the data directory of a running process, which is paused during the copy. */
   snapshot(name: string, as: string): void {
     const child = this.running.get(name);
     child?.kill('SIGSTOP');
@@ -123,7 +123,9 @@ export class LoneProcesses {
     );
   }
 
-  /** The status of the reply, and its text. Waits for a worker that is starting. */
+  /**
+   * Reads the key, or writes `value`, and returns the response status and body. Waits for a starting worker.
+   */
   async request(worker: number, key: string, value?: string): Promise<[number, string]> {
     const url = `http://127.0.0.1:${this.port + worker}/v1/kv/${key}`;
     return eventually(`an answer from worker-${worker}`, async () => {

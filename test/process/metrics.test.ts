@@ -12,7 +12,7 @@ jest.setTimeout(300_000);
 const partitions = 16;
 let cluster: ProcessCluster;
 
-/** By series, as it stands in the text. */
+/** Metric values, keyed by the series name with its labels. */
 type Scrape = ReadonlyMap<string, number>;
 
 async function textOf(url: string): Promise<string> {
@@ -53,21 +53,21 @@ beforeAll(async () => {
   cluster = await ProcessCluster.start([
     ...options,
     '--metrics-per-partition',
-    // Without a history a new replica needs a full copy.
+    // Without log history, a new replica requires a snapshot transfer.
     ...['--history-bytes', '1'],
   ]);
 }, 300_000);
 
 afterAll(() => cluster.stop());
 
-describe('a scrape of a real cluster', () => {
+describe('metrics of a real cluster', () => {
   const programs: [string, () => string, readonly Declaration[]][] = [
     ['worker', () => cluster.workerUrl(0), workerDeclarations],
     ['controller', () => cluster.controller, controllerDeclarations],
   ];
 
   it.each(programs)(
-    'has exactly what the %s declares, and the runtime',
+    'include exactly the declared metrics of the %s, plus runtime metrics',
     async (_program, url, declarations) => {
       const found = namesIn(await textOf(url()));
       const isRuntime = (line: string) => runtimeMetricNames.has(line.split(' ')[0] ?? '');
@@ -77,7 +77,7 @@ describe('a scrape of a real cluster', () => {
   );
 
   it.each(programs)(
-    'has every series of the %s whose labels are known',
+    'include every series of the %s whose label values are known in advance',
     async (_program, url, declarations) => {
       const scraped = await scrape(url());
       for (const { name, type, labels } of declarations) {
@@ -92,12 +92,12 @@ describe('a scrape of a real cluster', () => {
     },
   );
 
-  itWith('prometheus').each(programs)('of the %s is clean for promtool', async (_program, url) => {
+  itWith('prometheus').each(programs)('of the %s pass promtool checks', async (_program, url) => {
     const input = await textOf(url());
     expect(execFileSync('promtool', ['check', 'metrics'], { input, encoding: 'utf8' })).toBe('');
   });
 
-  it('has series for each partition when they are asked for', async () => {
+  it('include per-partition series when enabled', async () => {
     const scraped = await scrape(cluster.workerUrl(0));
     const primaries = scraped.get('kvorum_primaries') ?? 0;
     expect(primaries).toBeGreaterThan(0);
@@ -114,12 +114,12 @@ function over(scrapes: readonly Scrape[], prefix: string): number {
   return scrapes.reduce((sum, scraped) => sum + total(scraped, prefix), 0);
 }
 
-describe('values move', () => {
+describe('metric values', () => {
   const value = 'x'.repeat(200);
   const put = (key: string, index = 0) =>
     fetch(`${cluster.workerUrl(index)}/v1/kv/${key}`, { method: 'PUT', body: value });
 
-  it('with writes: quorum, phases, batches, requests, bytes', async () => {
+  it('reflect writes: quorum latency, phases, batches, requests and bytes', async () => {
     const before = await workers();
     for (let index = 0; index < 64; index += 1) expect((await put(`key-${index}`)).ok).toBe(true);
     const after = await workers();
@@ -130,7 +130,7 @@ describe('values move', () => {
     }
     expect(grown('kvorum_request_seconds_count{method="PUT",class="2xx"}')).toBe(64);
     expect(grown('kvorum_requests_total{method="PUT"')).toBe(64);
-    // On each of three replicas.
+    // One entry on each of three replicas.
     expect(grown('kvorum_log_commit_entries_sum')).toBe(3 * 64);
     expect(grown('kvorum_log_fsync_seconds_count')).toBeGreaterThan(0);
     expect(grown('kvorum_forwards_total')).toBeGreaterThan(0);
@@ -140,7 +140,7 @@ describe('values move', () => {
     expect(slowest).toBeGreaterThan(0);
   });
 
-  it('with reads and what is not found', async () => {
+  it('reflect reads, including those of missing keys', async () => {
     const before = await workers();
     expect((await fetch(`${cluster.workerUrl(1)}/v1/kv/key-1`)).status).toBe(200);
     expect((await fetch(`${cluster.workerUrl(1)}/v1/kv/none`)).status).toBe(404);
@@ -151,7 +151,7 @@ describe('values move', () => {
     expect(grown('kvorum_reads_total')).toBe(2);
   });
 
-  it('with a lost worker: failover, step by step to whole again', async () => {
+  it('reflect a worker failure, from failover to full replication', async () => {
     const before = await scrape(cluster.controller);
     const led = before.get('kvorum_cluster_worker_primaries{worker="worker-4"}') ?? 0;
     const held = before.get('kvorum_cluster_worker_replicas{worker="worker-4"}') ?? 0;
@@ -187,7 +187,7 @@ describe('values move', () => {
     expect(over(others, 'kvorum_epochs_served_total')).toBeGreaterThan(partitions);
   });
 
-  it('with the quorum gone: failures by reason', async () => {
+  it('reflect failures by reason when the quorum is lost', async () => {
     process.kill(await cluster.pidOf('worker-3'), 'SIGKILL');
     process.kill(await cluster.pidOf('worker-2'), 'SIGKILL');
     const left = cluster.workerUrl(0);

@@ -1,7 +1,7 @@
 /**
- * A real Prometheus in front of a real cluster under load. In health every expression of dashboards and
- * alerts has something to say; when the cluster is broken the alerts that matter fire, and they clear when
- * it is mended. The rules are those that ship, on a faster clock.
+ * Tests the dashboards and alerts with a real Prometheus and a real cluster under load. On a healthy cluster
+ * every expression returns data. After a fault the relevant alerts fire, and they clear on recovery. The
+ * alerting rules are the shipped ones, with shortened durations.
  */
 import { execFileSync } from 'node:child_process';
 import { afterAll, beforeAll, expect, it, jest } from '@jest/globals';
@@ -18,11 +18,12 @@ import { describeWith } from '../support/needs.js';
 const workers = 4;
 const keys = Array.from({ length: 48 }, (_, index) => `key-${index}`);
 const diskBytes = 96 * 1024 * 1024;
-/** Five minutes become five seconds; ten seconds are ten scrapes for a rate. */
+/** Shortens durations 60-fold (five minutes become five seconds). Rate windows are 10 s, or ten scrapes. */
 const rules = shortened(rulesOf(alertGroups), 60, 10);
 
 /**
- * What has nothing to say while all is well, and why. All else has to return a number, be it 0.
+ * Metrics whose expressions may be empty on a healthy cluster, with the reason. All others must return a
+ * value.
  */
 const emptyInHealth: Record<string, string> = {
   kvorum_controller_failover_seconds: 'quantiles of failovers, of which there are none',
@@ -30,7 +31,7 @@ const emptyInHealth: Record<string, string> = {
   kvorum_cluster_repair_seconds_left: 'an estimate may be open for moments',
 };
 
-/** A machine that is busy with other tests is slow, which these notice rightly. */
+/** Alerts that may legitimately fire when other tests slow down the host. */
 const ofSlowMachines = [
   'KvorumSlowQuorum',
   'KvorumSlowDisk',
@@ -81,7 +82,7 @@ afterAll(async () => {
 });
 
 describeWith('prometheus', 'small disks')('a healthy cluster under load', () => {
-  it('is scraped whole, and its metrics are well formed', async () => {
+  it('has all targets scraped, with well-formed metrics', async () => {
     await eventually('all targets are up', async () => {
       const up = await prometheus.query('up == 1');
       return up.length === workers + 1 || undefined;
@@ -93,7 +94,7 @@ describeWith('prometheus', 'small disks')('a healthy cluster under load', () => 
     }
   });
 
-  it('has a number for every expression of the dashboards', async () => {
+  it('returns a value for every dashboard expression', async () => {
     const expressions = shown.flatMap(({ uid, panels }) =>
       panels.flatMap(({ title, targets = [] }) =>
         targets.map(({ expr }) => ({ place: `${uid}: ${title}: ${expr}`, expr: inThisCluster(expr) })),
@@ -103,7 +104,7 @@ describeWith('prometheus', 'small disks')('a healthy cluster under load', () => 
     await allHaveNumbers(expressions);
   });
 
-  it('has every series that alerts ask for', async () => {
+  it('has every series that the alerts use', async () => {
     const series = new Set(
       alertGroups
         .flatMap(({ alerts }) => alerts)
@@ -159,8 +160,8 @@ async function allHaveNumbers(expressions: { place: string; expr: string }[]): P
   );
 }
 
-describeWith('prometheus', 'small disks')('a broken cluster', () => {
-  it('has the loss of a worker, lasting lack of copies, and the loss of a quorum told, and their end', async () => {
+describeWith('prometheus', 'small disks')('a cluster with faults', () => {
+  it('fires and clears the alerts for a worker outage, under-replication and quorum loss', async () => {
     const [first, second] = [await cluster.pidOf('worker-2'), await cluster.pidOf('worker-3')];
     try {
       signal([first], 'SIGSTOP');
@@ -184,7 +185,7 @@ describeWith('prometheus', 'small disks')('a broken cluster', () => {
     );
   });
 
-  it('has the loss of the controller told, and its return', async () => {
+  it('fires and clears the alert for a controller outage', async () => {
     const controller = await cluster.controllerPid();
     try {
       signal([controller], 'SIGSTOP');
@@ -195,7 +196,7 @@ describeWith('prometheus', 'small disks')('a broken cluster', () => {
     await prometheus.clears('KvorumControllerDown');
   });
 
-  it('has slow writes told, and that they are fast again', async () => {
+  it('fires and clears the alert for high write latency', async () => {
     await cluster.fullyReplicated();
     await prometheus.clears('KvorumSlowQuorum');
     const backups = await Promise.all(['worker-2', 'worker-3', 'worker-4'].map((id) => cluster.pidOf(id)));
@@ -216,7 +217,7 @@ describeWith('prometheus', 'small disks')('a broken cluster', () => {
     await prometheus.clears('KvorumSlowQuorum');
   });
 
-  it('has a disk that is nearly full told, and that there is room again', async () => {
+  it('fires and clears the alert for a nearly full disk', async () => {
     disks.fill('worker-1', diskBytes * 0.1);
     const full = await prometheus.fires('KvorumDiskNearlyFull');
     expect(full.labels).toMatchObject({ instance: 'worker-1', component: 'worker' });
@@ -226,7 +227,7 @@ describeWith('prometheus', 'small disks')('a broken cluster', () => {
   });
 });
 
-/** Keys whose primary is that worker. */
+/** Returns the keys for which the worker is the primary. */
 async function keysOf(worker: string): Promise<string[]> {
   return eventually(`${worker} is primary of some keys`, async () => {
     const placed = await Promise.all(keys.map(async (key) => ({ key, ...(await cluster.explain(key)) })));
@@ -235,7 +236,7 @@ async function keysOf(worker: string): Promise<string[]> {
   });
 }
 
-/** Processes that stand still for most of the time, though never long enough to be taken for dead. */
+/** Pauses the processes most of the time, but never long enough for them to be declared dead. */
 async function falter(pids: readonly number[], over: () => boolean): Promise<void> {
   while (!over()) {
     signal(pids, 'SIGSTOP');

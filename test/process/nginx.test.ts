@@ -48,7 +48,7 @@ describeWith('nginx')('the documented nginx configuration', () => {
     rmSync(directory, { recursive: true, force: true });
   });
 
-  it('supports a conditional write from a page of the same origin', async () => {
+  it('supports a conditional write from a same-origin page', async () => {
     const url = `${origin}/v1/kv/a`;
     await fetch(url, { method: 'PUT', body: 'x'.repeat(10_000) });
     const read = await fetch(url, { headers: { 'Accept-Encoding': 'gzip' } });

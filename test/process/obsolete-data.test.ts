@@ -36,7 +36,7 @@ it('a worker exits and leaves its databases and their WAL files unchanged', asyn
   expect(directoryDigests(directory)).toEqual(before);
 });
 
-it('a controller reports the upgrade path and does not replace the ring document', async () => {
+it('a controller reports the upgrade path and does not replace the persisted ring', async () => {
   const directory = processes.of('controller');
   writeOldRing(directory);
   const before = directoryDigests(directory);

@@ -1,6 +1,4 @@
-/**
- * Disks that come back as they once were, or from another cluster: noticed, not believed, and filled anew.
- */
+/** Tests that stale disks, and disks from another cluster, are detected, quarantined and rebuilt. */
 import { readdirSync, rmSync } from 'node:fs';
 import { afterAll, beforeAll, expect, it, jest } from '@jest/globals';
 import type { ClusterState } from './cluster.js';
@@ -8,7 +6,7 @@ import { sleep } from './cluster.js';
 import { LoneProcesses } from './lone-processes.js';
 
 jest.setTimeout(400_000);
-/** All of the tests do their harm to one cluster, and leave it whole. */
+/** Shared by all tests. Each test injects faults and leaves the cluster fully replicated. */
 let running: LoneProcesses;
 
 beforeAll(async () => {
@@ -37,13 +35,13 @@ async function readAll(worker: number): Promise<string[]> {
   return Promise.all(keys.map(async (key) => (await running.request(worker, key))[1]));
 }
 
-it('one volume restored while the only other that knows better is away loses nothing', async () => {
+it('loses no data when a volume is rolled back while the only other up-to-date replica is down', async () => {
   await fill(1, 'before the snapshot');
   running.snapshot('worker-2', 'snapshot');
   await running.kill('worker-3');
   await running.until('served by two', isServed);
   await fill(1, 'after the snapshot');
-  // The controller hears of what was written with the next heartbeat.
+  // The controller learns the new log positions with the next heartbeat.
   await sleep(1_500);
   await running.kill('worker-1');
   await running.kill('worker-2');
@@ -63,7 +61,7 @@ it('one volume restored while the only other that knows better is away loses not
   expect(readdirSync(running.of('worker-2')).some((name) => name.includes('disowned'))).toBe(true);
 });
 
-it('a volume left over from an earlier cluster of the same name does not stop a healthy one', async () => {
+it('keeps serving when a worker gets a volume from an earlier cluster of the same name', async () => {
   const all = ['controller', 'worker-1', 'worker-2', 'worker-3'];
   await fill(1, 'of the earlier cluster');
   for (const name of all) await running.kill(name);
@@ -82,7 +80,7 @@ it('a volume left over from an earlier cluster of the same name does not stop a 
   expect(await readAll(3)).toEqual(keys.map(() => 'of the new cluster'));
 });
 
-it('a ring document that is gone, and a worker’s whole folder with it, come back by themselves', async () => {
+it('recovers automatically from the loss of the persisted ring and one worker’s data directory', async () => {
   await fill(1, 'before the loss');
   for (const name of ['controller', 'worker-2']) {
     await running.kill(name);

@@ -1,4 +1,4 @@
-/** The code in the pages for other languages, as pasted, while the worker that leads its key is killed. */
+/** Runs the documented Python, Go and Java code unchanged, and kills the primary of its key while it runs. */
 import { spawn } from 'node:child_process';
 import { copyFileSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -11,11 +11,11 @@ import { eventually, ProcessCluster } from './cluster.js';
 
 interface Language {
   need: Need;
-  /** Run in the folder of the files; the last one is the program, without its name. */
+  /** Commands to run in the code's directory. The program's name is appended to the last one. */
   commands: string[][];
-  /** What else the folder has. */
+  /** Additional files to create, by name. */
   files?: Record<string, string>;
-  /** The programs: that of the page, and the one that tries what is hard. */
+  /** Names of the documented example program and of the program that tests the edge cases. */
   programs: [string, string];
 }
 
@@ -51,8 +51,8 @@ afterAll(async () => {
   await cluster.stop();
 });
 
-describe.each(Object.entries(languages))('the page for %s', (name, language) => {
-  itWith(language.need)('has code that runs, keeps every byte, and outlives a worker', async () => {
+describe.each(Object.entries(languages))('the documented code for %s', (name, language) => {
+  itWith(language.need)('runs, preserves binary values, and survives a worker failure', async () => {
     const place = path.join(folder, name);
     mkdirSync(place);
     writeFiles(name, place, language);
@@ -77,7 +77,9 @@ describe.each(Object.entries(languages))('the page for %s', (name, language) => 
   });
 });
 
-/** The blocks of the page, each under the name that the line before it tells. */
+/**
+ * Writes each code block of the document to the file named in the preceding line, and adds the test files.
+ */
 function writeFiles(name: string, place: string, { files = {} }: Language): void {
   const page = readFileSync(path.join(root, 'docs', `${name}.md`), 'utf8');
   const blocks = [...page.matchAll(/`([\w.]+)`[^`]*:\n\n```\w+\n(.*?)^```$/gms)];
@@ -94,7 +96,7 @@ function writeFiles(name: string, place: string, { files = {} }: Language): void
   copyFileSync(path.join(root, 'test/other-languages', check), path.join(place, check));
 }
 
-/** What it prints. `whenReady` is called when it says so, and has to end before it does. */
+/** Runs a program and returns its output. Calls `whenReady` when it prints "ready", and waits for both. */
 async function run(
   [program = '', ...words]: readonly string[],
   cwd: string,

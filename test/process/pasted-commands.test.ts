@@ -1,4 +1,4 @@
-/** The commands in the documents, typed into the prompts of bash and zsh beside a real store. */
+/** Runs the documented shell commands in interactive bash and zsh against a real cluster. */
 import { mkdirSync, mkdtempSync, rmSync, symlinkSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
@@ -9,7 +9,7 @@ import { itWith } from '../support/needs.js';
 import { ProcessCluster } from './cluster.js';
 import { typed } from './typed-commands.js';
 
-/** `test/cli` pastes those of docs/command_line.md, and `backup-procedures` those of docs/backup.md. */
+/** docs/command_line.md is covered by `test/cli`, and docs/backup.md by `backup-procedures`. */
 const documents = [
   'README',
   'docs/api_spec',
@@ -19,9 +19,9 @@ const documents = [
   'docs/security',
   'docs/what_to_build',
 ];
-/** What starts something, or needs more than a store on this machine. */
+/** Matches commands that start a service or need more than a local cluster. */
 const elsewhere = /\b(?:npm|kubectl|helm|docker|prometheus|promtool)\b|localhost:(?!740\d)/;
-/** What curl prints and does not call a failure. */
+/** Matches unexpected API errors, which curl prints without failing. */
 const unexpected = /urn:kvorum:error:(?!precondition-failed|key-not-found|out-of-bounds)/;
 
 const folder = mkdtempSync(path.join(tmpdir(), 'kvorum-pasted-'));

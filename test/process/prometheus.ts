@@ -1,4 +1,4 @@
-/** A real Prometheus for a test, which scrapes a cluster of processes on this machine. */
+/** Runs a real Prometheus that scrapes a local test cluster. */
 import { spawn } from 'node:child_process';
 import type { ChildProcess } from 'node:child_process';
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
@@ -36,7 +36,7 @@ export class RunningPrometheus {
     private readonly port: number,
   ) {}
 
-  /** Scrapes the cluster behind `clusterPort` every second, with `rules`. */
+  /** Starts Prometheus with `rules`. It scrapes the cluster at `clusterPort` every second. */
   static async start(clusterPort: number, workers: number, rules: RulesFile): Promise<RunningPrometheus> {
     const port = await freePorts(1);
     const folder = await mkdtemp(path.join(tmpdir(), 'kvorum-prometheus-'));
@@ -70,7 +70,7 @@ export class RunningPrometheus {
     );
   }
 
-  /** What the expression returns now. Values that are not a number are left out: they show nothing. */
+  /** Runs an instant query. NaN values are omitted, because a dashboard does not display them. */
   async query(expression: string): Promise<Sample[]> {
     const answer = await this.ask(`/api/v1/query?query=${encodeURIComponent(expression)}`);
     const { result } = answer as { result: { metric: Record<string, string>; value: [number, string] }[] };
@@ -79,7 +79,7 @@ export class RunningPrometheus {
       .filter(({ value }) => !Number.isNaN(value));
   }
 
-  /** Rules that Prometheus could not evaluate, or has not yet. */
+  /** Returns the rules that failed to evaluate or have not been evaluated yet. */
   async unhealthyRules(): Promise<string[]> {
     const { groups } = (await this.ask('/api/v1/rules')) as {
       groups: { rules: { name: string; health: string }[] }[];
@@ -108,7 +108,7 @@ export class RunningPrometheus {
     );
   }
 
-  /** Waits until no alert of these names fires. */
+  /** Waits until none of the named alerts is firing. */
   async clears(...names: string[]): Promise<void> {
     let left: string[] = [];
     await eventually(

@@ -1,5 +1,6 @@
 /**
- * A backup target written by a real cluster, with two backups and a log, for tests that damage copies of it.
+ * A backup target written by a real cluster, with two backups and a log archive, for tests that corrupt
+ * copies of it.
  */
 import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import path from 'node:path';

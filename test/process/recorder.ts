@@ -1,7 +1,4 @@
-/**
- * Clients of a real cluster that write down what they asked and what they heard, for the checkers of
- * linearizability.
- */
+/** Client of a real cluster that records its requests and responses for the linearizability checkers. */
 import { partitionOf } from '../../core/ring/hash.js';
 import type { Precondition, Version } from '../../core/protocol/operation.js';
 import type { HistoryCall, ReadResult, WriteResult } from '../simulation/checkers/history.js';
@@ -15,13 +12,13 @@ export interface RecordedWrite {
 
 export class Recorder {
   readonly history: HistoryCall[] = [];
-  /** Calls that got neither an answer of success nor one that tells something of the key. */
+  /** Requests that failed with a network error or an unexpected status, such as 429 or a 5xx. */
   readonly failures: { invokedAt: number; what: string }[] = [];
   private nextId = 0;
 
   constructor(
     private readonly partitionCount: number,
-    /** What values are made longer by, where their size matters. */
+    /** Suffix added to every value, for tests in which the size matters. */
     private readonly padding = '',
   ) {}
 
@@ -75,7 +72,7 @@ export class Recorder {
     return result;
   }
 
-  /** Puts and gets in turn, over keys and workers, until `stop` says so. */
+  /** Sends puts and compare-and-swap updates to random keys and workers until `stop` returns true. */
   async clientLoop(urls: string[], keys: string[], stop: () => boolean): Promise<void> {
     for (let turn = 0; !stop(); turn += 1) {
       const url = urls[Math.floor(Math.random() * urls.length)] ?? '';

@@ -1,4 +1,4 @@
-/** Restore points of a real cluster after an orderly shutdown, target loss and key rotation. */
+/** Tests the restore points of a real cluster after a graceful shutdown, target loss and key rotation. */
 import { mkdtemp, readdir, readFile, rename, rm } from 'node:fs/promises';
 import { getPriority, tmpdir } from 'node:os';
 import path from 'node:path';

@@ -1,4 +1,4 @@
-/** What a release publishes, built as the release builds it and used as its users do: without a clone. */
+/** Builds the release artifacts with the release script, and uses them as a user without a checkout would. */
 import { execFileSync, spawnSync } from 'node:child_process';
 import { chmodSync, existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -17,7 +17,7 @@ let cluster: ProcessCluster;
 
 beforeAll(async () => {
   cluster = await ProcessCluster.start(['--partitions', '8']);
-  // An image takes minutes: other tests build it.
+  // Stubs out docker and podman: an image build takes minutes, and other tests cover it.
   const programs = path.join(folder, 'programs');
   mkdirSync(programs);
   for (const name of ['docker', 'podman']) {
@@ -41,13 +41,13 @@ function fileLike(pattern: RegExp): string {
   return path.join(built, name ?? 'nothing');
 }
 
-/** Typed in a folder that has nothing to do with the clone. */
+/** Runs a command in a directory outside the checkout. */
 function typed(program: string, ...words: string[]) {
   const env = { ...process.env, KVORUM_URL: cluster.workerUrl(0) };
   return spawnSync(program, words, { cwd: home, env, encoding: 'utf8' });
 }
 
-it('a dry run tells what it left out, and what it would do', () => {
+it('a dry run reports what it skipped and what it would publish', () => {
   for (const processor of ['amd64', 'arm64'])
     expect(output).toContain(`\n  image for ${processor}: left out, neither docker nor podman runs here\n`);
   expect(output).toMatch(/^ {2}docker buildx build --platform linux\/amd64,linux\/arm64 .* --push /m);
@@ -55,7 +55,7 @@ it('a dry run tells what it left out, and what it would do', () => {
   expect(existsSync(path.join(built, 'NOTES.md'))).toBe(true);
 });
 
-it('the checksums are those of the files', () => {
+it('the checksums match the files', () => {
   const { status, stdout } = spawnSync('sha256sum', ['--check', 'SHA256SUMS'], {
     cwd: built,
     encoding: 'utf8',
@@ -64,7 +64,7 @@ it('the checksums are those of the files', () => {
   expect(status).toBe(0);
 });
 
-it('npx runs the command line without a clone', () => {
+it('npx runs the CLI without a checkout', () => {
   const npx = (...words: string[]) =>
     typed('npx', '--yes', '--offline', `--package=${fileLike(/^kvorum-cli/)}`, '--', 'kvorum', ...words);
   expect(npx('put', 'greeting', 'hello')).toMatchObject({ status: 0 });
@@ -72,12 +72,12 @@ it('npx runs the command line without a clone', () => {
   expect(npx('get', 'nothing').status).toBe(1);
   const start = npx('start');
   expect([start.status, start.stderr]).toEqual([2, expect.stringContaining('docker run')]);
-  // The way into Kubernetes is loaded, and finds none.
+  // The Kubernetes support loads, and fails only because the context does not exist.
   const kube = npx('--kube', '--context', 'nowhere', 'ls');
   expect(kube.stderr).toMatch(/kubeconfig|nowhere/);
 });
 
-it('a program of its own uses the client', () => {
+it('a standalone application can install and use the client', () => {
   const install = typed('npm', 'install', '--offline', '--no-audit', '--no-fund', fileLike(/^kvorum-client/));
   expect(install).toMatchObject({ status: 0 });
   const code = `import { connect } from '@kvorum/client';
@@ -87,7 +87,7 @@ it('a program of its own uses the client', () => {
   expect(typed(process.execPath, '--input-type=module', '--eval', code)).toMatchObject({ stdout: 'ada\n' });
 });
 
-it('the image can be built from an archive alone', () => {
+it('the source archive contains the files needed to build the image', () => {
   const listing = execFileSync('tar', ['-tzf', fileLike(/image.*\.tar\.gz$/)], { encoding: 'utf8' });
   for (const name of ['Dockerfile', 'package-lock.json', 'launcher/image-entrypoint.sh', 'node/main.ts'])
     expect(listing.split('\n')).toContain(name);

@@ -1,7 +1,7 @@
 /**
- * A store is backed up while clients write, and all of it is lost. What comes back is judged from outside,
- * key by key: it has to be the store as it was at one instant of the backup. That is encrypted, and the key
- * for it is where the store never was.
+ * Disaster recovery tests. A cluster is backed up during client writes and then destroyed. The restored
+ * cluster is checked key by key: it must match the state at a single point in time. The backup is encrypted,
+ * and the original cluster never has the private key.
  */
 import { spawn } from 'node:child_process';
 import { mkdtemp, readdir, rm, writeFile } from 'node:fs/promises';
@@ -31,18 +31,18 @@ afterEach(async () => {
   await rm(folder, { recursive: true, force: true });
 });
 
-/** Answers the exit code and all that was said. */
+/** Runs a program and returns its exit code and combined output. */
 function run(program: string, ...options: string[]): Promise<{ code: number | null; said: string }> {
   return runUntil(null, program, ...options);
 }
 
-/** Killed as soon as it says this. */
+/** Runs a program, and kills it as soon as its output matches `word`. */
 function runUntil(
   word: RegExp | null,
   program: string,
   ...options: string[]
 ): Promise<{ code: number | null; said: string }> {
-  // What a test has set is in its own copy of the environment alone.
+  // Passed explicitly, because Jest gives each test file its own copy of `process.env`.
   const { env } = process;
   const child = spawn(process.execPath, [path.join(programs, program), ...options], { stdio: 'pipe', env });
   let said = '';
@@ -63,7 +63,7 @@ async function start(fill?: (data: string) => Promise<void>, ...options: string[
 const backup = (cluster: ProcessCluster) =>
   run('cli/main.js', 'backup', '--to', path.join(folder, 'backups'), '--controller', cluster.controller);
 
-/** By a command that is killed three times, and typed again. */
+/** Restores the backup with a command that is killed three times and rerun, then starts the cluster. */
 async function restored(): Promise<ProcessCluster> {
   return start(async (data) => {
     const key = ['--backup-identity', path.join(folder, 'key.txt')];
@@ -81,8 +81,8 @@ async function put(url: string, key: string, value: string, headers = {}): Promi
   return reply;
 }
 
-describe('a store that was lost', () => {
-  it('comes back as it was at one instant, with versions that are new', async () => {
+describe('restore after total cluster loss', () => {
+  it('restores a consistent point in time, with new versions', async () => {
     const lost = await start();
     const urls = [0, 1, 2, 3].map((index) => lost.workerUrl(index));
     const [url = ''] = urls;
@@ -135,7 +135,7 @@ describe('a store that was lost', () => {
     );
   });
 
-  it('comes back as it was at any time, with the log that followed its backup', async () => {
+  it('restores any point in time from a backup and the log archive', async () => {
     const to = path.join(folder, 'backups');
     const lost = await start(undefined, '--backup-to', to, '--backup-log-every', '1s');
     const urls = [0, 1, 2, 3].map((index) => lost.workerUrl(index));
@@ -147,7 +147,7 @@ describe('a store that was lost', () => {
         );
         return marks.some(({ isoTime }) => Date.parse(isoTime) > wallMs) ? true : undefined;
       });
-    // The first backup is made by itself.
+    // The first backup starts automatically.
     await eventually('a backup', async () => {
       const reply = await fetch(`${lost.controller}/v1/backups`);
       const { recent } = (await reply.json()) as { recent: { phase: string }[] };
@@ -199,7 +199,7 @@ describe('a store that was lost', () => {
     expect(history.said).toContain('5 bytes');
   });
 
-  it('is refused where there is a store, and tells what it cannot read', async () => {
+  it('rejects a data directory that is in use by a cluster, and reports a missing backup', async () => {
     const cluster = await start();
     const from = ['--from', path.join(folder, 'nothing')];
     const refused = await run('launcher/restore.js', ...from, '--data-dir', cluster.folder);

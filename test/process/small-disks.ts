@@ -1,7 +1,7 @@
 /**
- * Disks of a few megabytes for worker processes: each worker's folder is a memory file system of its own,
- * mounted in a mount namespace that only the cluster's processes live in. Nothing of it is seen outside, and
- * it goes with the last of them, however they end. The test reaches it through /proc.
+ * Small disks for worker processes. Each worker's data directory is a separate tmpfs, mounted in a mount
+ * namespace that only the cluster's processes use. The mounts are invisible outside and disappear with the
+ * last process, however it exits. The test accesses them through /proc.
  */
 import {
   closeSync,
@@ -26,7 +26,7 @@ export class SmallDisks {
     readonly bytesEach: number,
   ) {}
 
-  /** The command that runs `command` with the disks in place: the process becomes `command` itself. */
+  /** Returns a command line that mounts the disks and then execs `command`. */
   wrap(folder: string, command: string[]): string[] {
     this.folder = folder;
     const places = this.workers.map((worker) => path.join(folder, worker));
@@ -40,7 +40,7 @@ export class SmallDisks {
     return ['unshare', ...options, '--', ...mounting, ...command];
   }
 
-  /** The process that lives where the disks are. */
+  /** Records the ID of a process in the mount namespace. */
   startedAs(pid: number): void {
     this.pid = pid;
   }
@@ -49,7 +49,7 @@ export class SmallDisks {
     return path.join(`/proc/${this.pid}/root`, this.folder, worker);
   }
 
-  /** Takes all the room that is left but so much, in a race with whoever else writes there. */
+  /** Fills the worker's disk until only `leaveBytes` are free. The worker may be writing concurrently. */
   fill(worker: string, leaveBytes = 0): void {
     const place = this.place(worker);
     const { bsize, blocks } = statfsSync(place);
@@ -70,7 +70,7 @@ export class SmallDisks {
     return bavail * bsize;
   }
 
-  /** Names and sizes of the files on it. */
+  /** Returns the size of each file on the worker's disk, by name. */
   files(worker: string): Map<string, number> {
     const place = this.place(worker);
     return new Map(readdirSync(place).map((name) => [name, statSync(path.join(place, name)).size]));

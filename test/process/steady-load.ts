@@ -1,4 +1,4 @@
-/** Clients that put and get without haste, so that every series has something to tell. */
+/** Light, continuous read and write load, so that every metric series has data. */
 import { sleep } from './cluster.js';
 
 export interface LoadTarget {
@@ -38,7 +38,7 @@ export class SteadyLoad {
         });
         await reply.arrayBuffer();
       } catch {
-        // What is broken on purpose does not answer.
+        // Failures are expected while the test injects faults.
       }
       await sleep(pauseMs);
     }

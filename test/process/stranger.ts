@@ -1,4 +1,4 @@
-/** Runs all that once ended a store against the peer ports of a cluster on this machine. */
+/** Runs the attacks in `test/support/stranger.mjs` against the peer ports of a local cluster. */
 import { execFile } from 'node:child_process';
 import { readFile } from 'node:fs/promises';
 import path from 'node:path';
@@ -8,7 +8,7 @@ import type { ProcessCluster } from './cluster.js';
 
 const program = path.resolve('test/support/stranger.mjs');
 
-/** Of the first three workers. */
+/** Returns the peer ports of the first three workers. */
 export function peerPorts({ port }: ProcessCluster): number[] {
   const base = peerPortBase({ port, peerPort: 0 });
   return [1, 2, 3].map((number) => base + number);
@@ -18,7 +18,7 @@ export function keyFileOf({ folder }: ProcessCluster): string {
   return path.join(folder, 'cluster.key');
 }
 
-/** With the environment of a stranger, or with more. */
+/** Runs the attacks and returns their summary. `environment` can give the attacker the cluster key. */
 export async function attack(
   cluster: ProcessCluster,
   environment: Record<string, string> = {},

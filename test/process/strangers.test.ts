@@ -1,6 +1,6 @@
 /**
- * A stranger who reaches the peer ports and knows everything but the key. What once erased the store,
- * disowned its disks or ended all writes for ever gets no answer.
+ * Tests an attacker who can reach the peer ports and knows everything except the cluster key. Attempts to
+ * erase data, quarantine local stores or block writes get no response.
  */
 import { afterEach, expect, it, jest } from '@jest/globals';
 import { dial } from '../../platform/stream/carrier.js';
@@ -17,7 +17,7 @@ afterEach(async () => {
   cluster = null;
 });
 
-/** Whoever has the key is answered: silence towards others is no accident. */
+/** Returns whether a client with the cluster key gets a response, which shows that the port itself works. */
 async function isFriendAnswered(running: ProcessCluster): Promise<boolean> {
   const key = new KeyFile(keyFileOf(running)).forAttempt(0);
   const socket = dial({ host: '127.0.0.1', port: peerPorts(running)[0] ?? 0 }, key);
@@ -29,7 +29,7 @@ async function isFriendAnswered(running: ProcessCluster): Promise<boolean> {
   return isAnswered;
 }
 
-it('without the key nobody reads, erases, disowns or stops anything', async () => {
+it('ignores all peer messages from a client without the cluster key', async () => {
   const running = await ProcessCluster.start(['--workers', '3', '--partitions', '8']);
   cluster = running;
   const url = `${running.workerUrl(0)}/v1/kv/precious`;

@@ -1,6 +1,6 @@
 /**
- * Two thousand clients that come by TLS at once, as after a network was away, cost no primary its place, and
- * reads go on. How many leases run out meanwhile depends on what else the processors do: few do.
+ * Tests a burst of 2,000 TLS connections, as after a network outage. No primary may fail over, and reads must
+ * continue. Few read leases may expire; the exact number depends on the CPU load.
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -29,7 +29,7 @@ afterAll(() => cluster.stop());
 
 const ca = () => path.join(cluster.folder, 'tls/ca.crt');
 
-it('loses nothing', async () => {
+it('keeps its primaries and serves reads during a burst of TLS handshakes', async () => {
   const key = await keyOf('worker-1');
   await kv.put(key, 'read all the time');
   const over = new AbortController();
@@ -70,7 +70,7 @@ async function keyOf(primary: string): Promise<string> {
   }
 }
 
-/** Changes of the ring, and reads of this worker for which it had no lease. */
+/** Returns the ring version and the number of reads that this worker served without a read lease. */
 async function counted(): Promise<{ ringVersion: number; readsWithoutLease: number }> {
   const { ringVersion } = await cluster.status();
   const [, withoutLease = 0] =

@@ -1,4 +1,4 @@
-/** `npm start -- --tls`, as people and programs use it. */
+/** End-to-end tests of `npm start -- --tls` with the CLI and the client library. */
 import { spawnSync } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
@@ -31,7 +31,7 @@ function run(words: string[], environment: Record<string, string>) {
   return spawnSync(process.execPath, words, { env, encoding: 'utf8' });
 }
 
-it('serves the command and programs that know its CA, and nobody in plain', async () => {
+it('serves the CLI and clients that trust its CA, and rejects plaintext', async () => {
   const command = path.join(dist, 'cli/main.js');
   expect(run([command, 'put', 'greeting', 'hello'], { KVORUM_CA: ca }).status).toBe(0);
   expect(run([command, '--ca', ca, 'get', 'greeting'], {}).stdout).toBe('hello');
@@ -44,7 +44,7 @@ it('serves the command and programs that know its CA, and nobody in plain', asyn
   expect((await fetch(`${cluster.workerUrl(0)}/v1/kv/greeting`)).status).toBe(403);
 });
 
-it('shows where keys are as before, by addresses that work', async () => {
+it('explains key placement and reports HTTPS worker URLs', async () => {
   for (const worker of [0, 1, 2])
     await eventually('the view of the primary', async () => {
       const seen = (await (await ask(worker, '/v1/explain/greeting')).json()) as Record<string, unknown>;

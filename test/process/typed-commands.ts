@@ -19,7 +19,7 @@ export interface TypedCommands {
   ended: Promise<{ code: number | null; output: string; stdout: string }>;
 }
 
-/** Runs the commands until one fails. `npx kvorum` runs the command line of this build. */
+/** Runs the commands until one fails. `npx kvorum` runs the CLI of this build. */
 export function typed({ shell, cwd, port, environment }: Terminal, commands: string): TypedCommands {
   const here = commands.replaceAll(
     /(?:localhost|127\.0\.0\.1):740(\d)/g,

@@ -1,4 +1,4 @@
-/** Clients of a real cluster around what is done to it; what they saw has to be linearizable. */
+/** Runs client load against a real cluster during a fault, and checks that the history is linearizable. */
 import { expect } from '@jest/globals';
 import { checkVersions } from '../simulation/checkers/version-witness.js';
 import { sleep } from './cluster.js';
@@ -13,7 +13,7 @@ export interface Load {
   keys: string[];
 }
 
-/** Runs clients around `act`, and gives what they saw to the checker. */
+/** Runs clients before, during and after `act`, then checks their history. */
 export async function underLoad({ recorder, urls, keys }: Load, act: () => Promise<void>): Promise<void> {
   let stopped = false;
   const clients = Array.from({ length: clientCount }, () => recorder.clientLoop(urls, keys, () => stopped));

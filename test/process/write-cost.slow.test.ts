@@ -1,8 +1,7 @@
 /**
- * What a write and an idle second cost, held to budgets. Counts do not depend on how busy the machine is:
- * entries and syncs per write, bytes between the workers, times that a process wakes up. Processor time does,
- * a little; its budget is several times what a quiet machine needs, so that only a regression of that kind
- * meets it.
+ * Checks the cost of a write and of an idle second against budgets. The counts (entries and syncs per write,
+ * peer bytes, wakeups) do not depend on the host's load. CPU time does slightly, so its budget is several
+ * times the normal value and catches only large regressions.
  */
 import { afterAll, beforeAll, describe, expect, it, jest } from '@jest/globals';
 import { readdir, readFile } from 'node:fs/promises';
@@ -15,13 +14,15 @@ const writes = 6_000;
 const valueBytes = 256;
 const replicas = 3;
 const budget = {
-  /** Two appends, two acknowledgements, and three times in four a forward and its reply: about 1,200. */
+  /** Two appends, two acknowledgments, and a forward with its response for 75% of writes: about 1,200. */
   streamBytesPerWrite: 2_500,
-  /** At 64 clients, on all replicas together: writes share their syncs. */
+  /** Summed over all replicas, with 64 clients. Concurrent writes share syncs. */
   syncsPerWrite: 1.5,
-  /** On all workers together; 300 to 500 on two quiet cores. */
+  /** Summed over all workers. Typically 300 to 500 on two otherwise idle cores. */
   cpuMicrosPerWrite: 3_000,
-  /** Of all processes but the launcher together, in the quietest of some windows; about 60. */
+  /**
+   * Summed over all processes except the launcher, in the quietest measurement window. Typically about 60.
+   */
   idleWakesPerSecond: 600,
 };
 
@@ -41,7 +42,7 @@ interface Spent {
   cpuMicros: number;
 }
 
-/** So far, of all workers together. */
+/** Returns the cumulative counters, summed over all workers. */
 async function spent(): Promise<Spent> {
   const sums = { entries: 0, commits: 0, syncs: 0, streamBytes: 0, cpuMicros: 0 };
   for (const { url, pid } of (await cluster.status()).workers) {
@@ -57,15 +58,15 @@ async function spent(): Promise<Spent> {
     sums.streamBytes += value('kvorum_stream_bytes_total{direction="sent"}');
     const stat = await readFile(`/proc/${pid}/stat`, 'utf8');
     const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
-    // Clock ticks of 10 ms.
+    // utime and stime, in clock ticks of 10 ms.
     sums.cpuMicros += (Number(fields[11]) + Number(fields[12])) * 10_000;
   }
   return sums;
 }
 
 /**
- * Keys are new each time, as `round` is. On a machine that is busy otherwise a deadline may be missed: that
- * write is repeated. Answers how many were.
+ * Writes `count` keys that are unique to `round`. A write that misses its deadline on a busy host is retried.
+ * Returns the number of retries.
  */
 async function write(count: number, round: number): Promise<number> {
   const body = Buffer.alloc(valueBytes, 'v');
@@ -89,7 +90,7 @@ async function write(count: number, round: number): Promise<number> {
   return repeated;
 }
 
-/** Times that any thread of the processes has waited and been woken. */
+/** Returns the number of voluntary context switches of all threads of the processes. */
 async function wakes(ofProcesses: readonly number[]): Promise<number> {
   let sum = 0;
   for (const pid of ofProcesses) {
@@ -101,12 +102,12 @@ async function wakes(ofProcesses: readonly number[]): Promise<number> {
   return sum;
 }
 
-describe('cost', () => {
-  it('of an idle cluster: it sleeps', async () => {
+describe('resource budgets', () => {
+  it('an idle cluster rarely wakes up', async () => {
     const all = [...(await cluster.pids()), await cluster.controllerPid()];
     await sleep(5_000);
     const found: number[] = [];
-    // Beside other tests a thread also waits for locks that another was interrupted with.
+    // Takes the minimum, because under load a thread also waits for locks that preempted threads hold.
     for (let window = 0; window < 3; window += 1) {
       const startedAt = performance.now();
       const before = await wakes(all);
@@ -117,9 +118,9 @@ describe('cost', () => {
     expect(Math.min(...found)).toBeLessThan(budget.idleWakesPerSecond);
   });
 
-  it('of a write: one entry and at most one sync a replica, few bytes, little time', async () => {
+  it('a write costs one entry per replica and stays within the sync, network and CPU budgets', async () => {
     await write(warmUpWrites, 1);
-    // The third replica follows in its own time.
+    // Lets the third replica catch up.
     await sleep(2_000);
     const before = await spent();
     const repeated = await write(writes, 2);

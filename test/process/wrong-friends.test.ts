@@ -1,6 +1,6 @@
 /**
- * One who has the cluster's key, and is wrong or of ill will: what once erased the store, disowned its disks
- * or ended all writes for ever is not followed. Nothing is lost, and nobody restarts.
+ * Tests a faulty or malicious peer that has the cluster key. Its attempts to erase data, quarantine local
+ * stores or block writes are rejected, without data loss or restarts.
  */
 import { afterEach, expect, it, jest } from '@jest/globals';
 import { eventually, ProcessCluster } from './cluster.js';
@@ -14,7 +14,7 @@ afterEach(async () => {
   cluster = null;
 });
 
-it('with the key one that no ring names erases, disowns and ends nothing', async () => {
+it('rejects destructive messages from a non-member that has the cluster key', async () => {
   const running = await ProcessCluster.start(['--workers', '3', '--partitions', '8']);
   cluster = running;
   const keys = Array.from({ length: 40 }, (_, index) => `/v1/kv/precious-${index}`);
@@ -29,7 +29,7 @@ it('with the key one that no ring names erases, disowns and ends nothing', async
   expect(metrics).toMatch(/kvorum_not_followed_total\{[^}]*reason="stranger"[^}]*\} 2/);
   expect(metrics).toMatch(/kvorum_not_followed_total\{[^}]*reason="impossible_epoch"[^}]*\} 1/);
 
-  // A failover needs a new epoch, and the votes of the disks that are left.
+  // Verifies that a failover still works, which requires a new epoch and the votes of the remaining workers.
   process.kill(before.workers[0]?.pid ?? 0, 'SIGKILL');
   for (const key of keys) {
     const read = async () => {
