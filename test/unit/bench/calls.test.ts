@@ -1,4 +1,4 @@
-/** Calls beside etcd: what is said to it, and how the figures are judged. */
+/** Tests the API call benchmark against etcd: its etcd messages and the evaluation of its results. */
 import { describe, expect, it } from '@jest/globals';
 import { callsText, judgeCall } from '../../../bench/calls/present.js';
 import type { MeasuredRow } from '../../../bench/calls/run.js';
@@ -16,8 +16,8 @@ import {
 
 const hex = (bytes: Buffer) => bytes.toString('hex');
 
-describe('messages for etcd', () => {
-  it('are the bytes that protoc makes', () => {
+describe('etcd messages', () => {
+  it('are encoded as protoc encodes them', () => {
     expect(hex(encodePuts(['k'], Buffer.from('v')))).toBe('12081206' + '0a016b120176');
     expect(hex(encodePage('a', 'b', 1_000))).toBe('0a0161' + '120162' + '18e807' + '4001');
     expect(hex(encodeKeepAlive(300))).toBe('08ac02');
@@ -25,7 +25,7 @@ describe('messages for etcd', () => {
     expect(hex(encodeWatch('a', 'b'))).toBe('0a06' + '0a0161' + '120162');
   });
 
-  it('are understood in the answers', () => {
+  it('are decoded from responses', () => {
     expect(hasSucceeded(Buffer.from('0a001001', 'hex'))).toBe(true);
     expect(hasSucceeded(Buffer.from('0a00', 'hex'))).toBe(false);
     expect(countRows(Buffer.from('0a00' + '1200' + '1200' + '2002', 'hex'))).toBe(2);
@@ -35,12 +35,12 @@ describe('messages for etcd', () => {
     expect(watchNews(Buffer.from('0a00' + '5a00' + '5a00', 'hex'))).toEqual({ isCreated: false, events: 2 });
   });
 
-  it('end a range behind all that begins with its prefix', () => {
+  it('use a range end that covers all keys with the prefix', () => {
     expect(endOfPrefix('page/')).toBe('page0');
   });
 });
 
-describe('a call', () => {
+describe('the result of a call benchmark', () => {
   const figure = (value: number) => ({ value, cpuMicros: value * 2, failed: 0 });
   const figures = (...values: number[]) => values.map(figure);
   const row = (unit: MeasuredRow['unit'], kvorum: number[], etcd: number[]): MeasuredRow => ({
@@ -48,7 +48,7 @@ describe('a call', () => {
     ...{ kvorum: figures(...kvorum), etcd: figures(...etcd) },
   });
 
-  it('is better than etcd above 1, whatever is measured', () => {
+  it('has a ratio above 1 when Kvorum is better, for every unit', () => {
     const faster = judgeCall(row('a second', [200, 300, 100], [100, 100, 100]));
     expect(faster).toMatchObject({ ratio: { median: 2, least: 1, most: 3 }, isMet: true });
     expect(faster.cpuRatio?.median).toBeCloseTo(0.5);
@@ -56,7 +56,7 @@ describe('a call', () => {
     expect(judgeCall(row('KB of memory', [10], [40]))).toMatchObject({ ratio: { median: 4 }, isMet: true });
   });
 
-  it('without a figure is missed, and says why', () => {
+  it('misses its target, with the reason, if there is no measurement', () => {
     const failed = { ...row('a second', [], [100]), failure: 'Kvorum: refused' };
     expect(judgeCall(failed)).toMatchObject({ ratio: null, isMet: false });
     expect(callsText([failed])).toContain('a call: Kvorum: refused');

@@ -1,4 +1,4 @@
-/** When carelessness has broken a promise. */
+/** Tests the pass criteria of the benchmark with misbehaving clients. */
 import { describe, expect, it } from '@jest/globals';
 import { memoryLimitBytes } from '../../../bench/careless/cluster-watch.js';
 import { judgeCareless } from '../../../bench/careless/present.js';
@@ -22,26 +22,26 @@ function broken(changed: Partial<CarelessRun['harm']>, careless = phase(29), ord
     .map(({ what }) => what);
 }
 
-describe('careless clients', () => {
-  it('may slow others down a little, and have them refused', () => {
+describe('the benchmark with misbehaving clients', () => {
+  it('passes if other clients are moderately slower or receive 429', () => {
     expect(broken({})).toEqual([]);
     expect(broken({}, phase(29, [['429', 7]]))).toEqual([]);
   });
 
-  it('may cost nobody else an error, or more time than that', () => {
+  it('fails if other clients receive other errors or are slowed down too much', () => {
     expect(broken({}, phase(29, [['504', 1]]))).toHaveLength(1);
     expect(broken({}, phase(29, [['broken', 1]]))).toHaveLength(1);
     expect(broken({}, phase(31))).toHaveLength(1);
   });
 
-  it('may harm no worker', () => {
+  it('fails on a failover, a dropped connection, excess memory or a restart', () => {
     expect(broken({ failedOver: 1 })).toHaveLength(1);
     expect(broken({ streamsEnded: new Map([['queueFull', 1]]) })).toHaveLength(1);
     expect(broken({ peakBytes: [{ id: 'a', bytes: memoryBytes + 1 }] })).toHaveLength(1);
     expect(broken({ restarted: ['a'] })).toHaveLength(1);
   });
 
-  it('are held against the memory that the chart gives a worker', () => {
+  it('uses the memory limit of a worker from the Helm chart', () => {
     expect(memoryLimitBytes()).toBeGreaterThanOrEqual(256 * 1024 ** 2);
   });
 });

@@ -1,4 +1,4 @@
-/** Targets and tables of a comparison, from figures made up here. */
+/** Tests the targets and tables of the comparison benchmark with synthetic results. */
 import { describe, expect, it } from '@jest/globals';
 import { secondsPerMeasurement, stepsOf } from '../../../bench/comparison/plan.js';
 import { comparisonJson, comparisonPicture, comparisonTables } from '../../../bench/comparison/present.js';
@@ -45,7 +45,7 @@ describe('targets', () => {
       ]),
     );
 
-  it('are judged by the median of the ratios', () => {
+  it('are evaluated by the median of the ratios', () => {
     const [perSecond, p99] = against([100, 150, 400], [100, 100, 100]);
     expect(perSecond?.strict).toMatchObject({
       ratio: { median: 1.5, least: 1, most: 4 },
@@ -57,7 +57,7 @@ describe('targets', () => {
     expect(against([250], [100])[0]?.strict?.verdict).toBe('aim met');
   });
 
-  it('are judged apart where clients are alike, servers too, and the other side does what is best for it', () => {
+  it('are evaluated separately for like clients, equal servers and the best setup of the other system', () => {
     const [target] = judge(
       comparisonOf([
         row('kvorum', 'put-256', 64, figures(160)),
@@ -71,7 +71,7 @@ describe('targets', () => {
     expect(target?.strict).toMatchObject({ pair: { other: 'etcd' }, verdict: 'MISSED' });
   });
 
-  it('over several numbers of clients count where they are worst', () => {
+  it('use the worst result across client counts', () => {
     const gets = (door: string, at64: number, at256: number) => [
       row(door, 'get-256', 64, figures(at64)),
       row(door, 'get-256', 256, figures(at256)),
@@ -81,14 +81,14 @@ describe('targets', () => {
     expect(target?.alike).toBeNull();
   });
 
-  it('take the idle cluster in, where less is better', () => {
+  it('include idle CPU usage, where lower is better', () => {
     const verdict = (percent: number) =>
       judge(comparisonOf([], percent)).map((target) => target.strict?.verdict);
     expect([verdict(5.1), verdict(5), verdict(2)]).toEqual([['MISSED'], ['holds'], ['aim met']]);
     expect(judge(comparisonOf([], null))).toEqual([]);
   });
 
-  it('ask for measurements that the plan contains', () => {
+  it('require only measurements that the plan contains', () => {
     for (const { alike, equal, strict, workload, clients } of ratioTargets) {
       for (const door of [alike, equal, strict].flatMap(({ own, other }) => [own, other])) {
         const planned = stepsOf(door, [1, 16, 64, 256]).filter((step) => step.workload.name === workload);
@@ -99,7 +99,7 @@ describe('targets', () => {
 });
 
 describe('plan', () => {
-  it('divides the minutes among the measurements and leaves each something', () => {
+  it('divides the time budget among the measurements, with a minimum for each', () => {
     const shape = { rounds: 3, systems: 3, steps: 45, idleSeconds: 20 };
     const seconds = secondsPerMeasurement(13, shape);
     expect(seconds).toBeGreaterThan(1);
@@ -115,7 +115,7 @@ describe('presentation', () => {
     row('etcd', 'put-256', 64, figures(100), figures(100)),
   ];
 
-  it('shows rates with their spread and what the load generator took, and ratios to the others', () => {
+  it('shows rates with their spread, the load generator CPU time, and ratios to other systems', () => {
     const text = comparisonTables(comparisonOf(rows, 3));
     expect(text).toMatch(/\| +64 \| kvorum \| +200 \(100-300\) \|.*\| +20 \(25 %\) \| +\| +0 \|/);
     expect(text).toMatch(/\| +64 \| etcd .*\| +2\.00 \(1\.00-3\.00\) \|/);
@@ -123,7 +123,7 @@ describe('presentation', () => {
     expect(text).toMatch(/durable PUT\/s, 64 clients .*2\.00 \(1\.00-3\.00\) × .*holds/);
   });
 
-  it('has one width per column', () => {
+  it('aligns table columns', () => {
     const lines = table(['a', 'long head'], ['left', 'right'], [['wide cell', '1']]).split('\n');
     expect(lines).toEqual([
       '| a         | long head |',
@@ -132,7 +132,7 @@ describe('presentation', () => {
     ]);
   });
 
-  it('is JSON with every round, and a picture in which names are escaped', () => {
+  it('includes every round in the JSON, and escapes names in the chart', () => {
     const parsed = JSON.parse(comparisonJson(comparisonOf(rows), { cores: 2 })) as Comparison & {
       machine: object;
     };

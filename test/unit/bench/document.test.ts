@@ -1,4 +1,4 @@
-/** Figures get into a document without touching what people wrote in it. */
+/** Checks that benchmark results are inserted into a document without changing its hand-written text. */
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
@@ -8,25 +8,25 @@ import { withSection, writeSection } from '../../../bench/report/document.js';
 const document =
   'before\n<!-- measured: one -->\nold\n<!-- end of one -->\nafter\n<!-- measured: two --><!-- end of two -->\n';
 
-it('replaces what is between the marks, again and again', () => {
+it('replaces the text between the markers idempotently', () => {
   const once = withSection(document, 'one', 'new\n');
   expect(once).toBe(document.replace('\nold\n', '\n\nnew\n\n'));
   expect(withSection(once, 'one', 'new')).toBe(once);
   expect(withSection(once, 'two', 'x')).toContain('<!-- measured: two -->\n\nx\n\n<!-- end of two -->');
 });
 
-it('adds a section that the document has no marks for', () => {
+it('appends a section that has no markers yet', () => {
   const added = withSection(document, 'three', 'x');
   expect(added).toBe(`${document}<!-- measured: three -->\n\nx\n\n<!-- end of three -->\n`);
   expect(withSection(added, 'three', 'x')).toBe(added);
 });
 
-it('refuses a document with one mark alone, or with both in the wrong order', () => {
+it('rejects a document with a missing marker or with markers in the wrong order', () => {
   expect(() => withSection('<!-- end of one --> <!-- measured: one -->', 'one', 'x')).toThrow('needs');
   expect(() => withSection('<!-- measured: one -->', 'one', 'x')).toThrow('needs');
 });
 
-it('puts the picture beside the document', () => {
+it('writes the chart next to the document', () => {
   const folder = mkdtempSync(path.join(tmpdir(), 'kvorum-document-'));
   try {
     const file = path.join(folder, 'speed.md');

@@ -3,8 +3,8 @@ import type { AddressInfo } from 'node:net';
 import { describe, expect, it } from '@jest/globals';
 import { sharedWork, sharedWorkText } from '../../../bench/profile/shared-work.js';
 
-describe('work that operations share', () => {
-  it('is summed over the workers, and told for each operation', async () => {
+describe('work shared between operations', () => {
+  it('is summed over the workers and reported per operation', async () => {
     const metrics = [
       'kvorum_event_loop_turns_total 300',
       'kvorum_log_commit_entries_count 200',

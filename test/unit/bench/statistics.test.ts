@@ -1,16 +1,16 @@
-/** What the comparison makes of its measurements. */
+/** Tests the statistics of the comparison benchmark. */
 import { describe, expect, it } from '@jest/globals';
 import { LatencyHistogram } from '../../../bench/load/latency-histogram.js';
 import { ratioOf, spreadOf } from '../../../bench/report/statistics.js';
 
 describe('spread', () => {
-  it('is the middle of an odd number of rounds and the mean of the two middle ones of an even number', () => {
+  it('computes the median, minimum and maximum for odd and even numbers of rounds', () => {
     expect(spreadOf([9, 1, 5])).toEqual({ median: 5, least: 1, most: 9 });
     expect(spreadOf([4, 1, 2, 9])).toEqual({ median: 3, least: 1, most: 9 });
   });
 
-  it('compares round with round, so that a slow hour does not count against one side', () => {
-    // Both twice as fast in the second round: the ratio has no spread.
+  it('computes ratios per round, so that a slow period does not penalize one system', () => {
+    // Both systems are twice as fast in the second round, so the ratio has no spread.
     expect(ratioOf([100, 200], [50, 100])).toEqual({ median: 2, least: 2, most: 2 });
     expect(ratioOf([100, 300, 100], [100, 100, 200])).toEqual({ median: 1, least: 0.5, most: 3 });
   });
@@ -32,7 +32,7 @@ describe('latency histogram', () => {
     }
   });
 
-  it('keeps what is beyond its last bucket, and knows nothing when empty', () => {
+  it('clamps out-of-range values, and returns 0 when empty', () => {
     const histogram = new LatencyHistogram();
     expect(histogram.quantileMillis(0.5)).toBe(0);
     histogram.add(0);

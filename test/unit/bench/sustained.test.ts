@@ -1,4 +1,4 @@
-/** What a sustained run and a growth run are held to, from figures made up here. */
+/** Tests the targets of the sustained load and growth benchmarks with synthetic results. */
 import { describe, expect, it } from '@jest/globals';
 import { growthPicture, growthText } from '../../../bench/growth/present.js';
 import { timePlanning } from '../../../bench/growth/run.js';
@@ -16,7 +16,7 @@ function windowAt(atSeconds: number, perSecond: number, more: Partial<Window> = 
   };
 }
 
-/** Ten minutes: the rate as it is at each second. */
+/** Builds a ten-minute run. `rate` gives the throughput at each second. */
 function sustained(
   rate: (second: number) => number,
   more: (second: number) => Partial<Window> = () => ({}),
@@ -28,7 +28,7 @@ function sustained(
 }
 
 describe('sustained load', () => {
-  it('compares the last minute with the first after the warm-up, whatever was before', () => {
+  it('compares the last minute with the first minute after the warm-up', () => {
     const verdict = judgeSustained(
       sustained((second) => (second <= 60 ? 5_000 : second <= 120 ? 1_000 : 840)),
       600,
@@ -44,7 +44,7 @@ describe('sustained load', () => {
     expect(sustainedText(slower, 600)).toMatch(/last minute .*0\.80 \| MISSED/);
   });
 
-  it('compares the time of a refill with what was before it, and says nothing where there was none', () => {
+  it('compares throughput during a rebuild with the period before it, if there was a rebuild', () => {
     const isRefill = (second: number) => second > 300 && second <= 350;
     const run = sustained(
       (second) => (isRefill(second) ? 600 : 1_000),
@@ -66,7 +66,7 @@ describe('sustained load', () => {
     ).not.toMatch(/refilled/);
   });
 
-  it('shows the largest files and how memory has grown since the warm-up', () => {
+  it('reports peak file sizes and memory growth since the warm-up', () => {
     const run = sustained(
       () => 1,
       (second) => ({
@@ -84,7 +84,7 @@ describe('sustained load', () => {
     expect([30, 300, 600].map(warmUpSeconds)).toEqual([6, 60, 60]);
   });
 
-  it('is drawn', () => {
+  it('renders a chart', () => {
     const picture = sustainedPicture(sustained((second) => second));
     expect(picture.match(/<polyline/g)).toHaveLength(7);
     expect(picture).not.toContain('NaN');
@@ -102,7 +102,7 @@ describe('growth', () => {
     start: [{ rows: 1_000_000, seconds: 3.2, megabytes: 900 }],
   };
 
-  it('is shown with what planning is held to, and drawn', () => {
+  it('reports planning times against their target, and renders a chart', () => {
     const text = growthText(growth);
     expect(text).toMatch(/\| +10 \| +256 \| +5 \| +4 \| +holds \|/);
     expect(text).toMatch(/\| +1000 \| +16384 \| +700 \| +1200 \| +MISSED \|/);
@@ -110,7 +110,7 @@ describe('growth', () => {
     expect(growthPicture(growth)).not.toContain('NaN');
   });
 
-  it('plans real rings', () => {
+  it('times the real placement planner', () => {
     const { workers, partitions, millis, afterLossMillis } = timePlanning(20);
     expect({ workers, partitions }).toEqual({ workers: 20, partitions: 512 });
     expect(millis).toBeGreaterThan(0);

@@ -1,4 +1,4 @@
-/** What the load generator says to etcd and Redis, and how it reads their answers. */
+/** Tests how the load generator encodes requests to etcd and Redis and decodes their responses. */
 import { describe, expect, it } from '@jest/globals';
 import fc from 'fast-check';
 import {
@@ -14,18 +14,18 @@ import { perProcess } from '../../../bench/systems/fsync-count.js';
 const hex = (bytes: Buffer) => bytes.toString('hex');
 
 describe('etcd messages', () => {
-  it('are the bytes that protoc makes', () => {
+  it('are encoded as protoc encodes them', () => {
     expect(hex(encodePut(Buffer.from('k'), Buffer.from('value')))).toBe('0a016b120576616c7565');
     expect(hex(encodeRange(Buffer.from('key')))).toBe('0a036b6579');
   });
 
-  it('write lengths beyond 127 in several bytes', () => {
+  it('encode lengths above 127 as multi-byte varints', () => {
     const message = encodePut(Buffer.from('k'), Buffer.alloc(300, 'v'));
     expect(hex(message.subarray(0, 6))).toBe('0a016b12ac02');
     expect(message.length).toBe(6 + 300);
   });
 
-  it('give back the value of a range, which looks like a put inside', () => {
+  it('yield the value of a range response', () => {
     // RangeResponse { header = 1 {}, kvs = 2 { key = 1, mod_revision = 3, value = 5 }, count = 4 }
     const pair = Buffer.from('0a016b18ac022a0576616c7565', 'hex');
     const found = Buffer.concat([
@@ -38,7 +38,7 @@ describe('etcd messages', () => {
     expect(decodeRangeValue(Buffer.from('0a00', 'hex'))).toBeNull();
   });
 
-  it('take no put for done that has no revision', () => {
+  it('reject a put response without a revision', () => {
     expect(decodePutRevision(Buffer.from('0a0418ac0220', 'hex').subarray(0, 5))).toBe(300);
     expect(() => decodePutRevision(Buffer.from('0a00', 'hex'))).toThrow('without a revision');
     expect(() => decodePutRevision(Buffer.alloc(0))).toThrow('without a revision');
@@ -46,12 +46,12 @@ describe('etcd messages', () => {
 });
 
 describe('Redis protocol', () => {
-  it('writes commands as arrays of strings', () => {
+  it('encodes commands as arrays of bulk strings', () => {
     const command = encodeCommand(['SET', 'k', Buffer.from('v\r\n')]);
     expect(command.toString()).toBe('*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$3\r\nv\r\n\r\n');
   });
 
-  it('reads each kind of reply, and waits for the rest of one that was cut anywhere', () => {
+  it('parses each reply type, and returns null for an incomplete reply', () => {
     const replies: [string, unknown][] = [
       ['+OK\r\n', 'OK'],
       [':12\r\n', 12],
@@ -71,7 +71,7 @@ describe('Redis protocol', () => {
 });
 
 describe('chunked replies', () => {
-  it('are put together once the last chunk is there, and end where the next reply begins', () => {
+  it('are assembled once the last chunk has arrived, and end before the next reply', () => {
     const text = 'head4\r\nab\r\n\r\na\r\n0123456789\r\n0\r\n\r\n';
     const found = parseChunks(Buffer.from(`${text}next`), 4);
     expect(found).toEqual({ body: Buffer.from('ab\r\n0123456789'), end: text.length });
@@ -80,8 +80,8 @@ describe('chunked replies', () => {
   });
 });
 
-describe('syncs', () => {
-  it('are counted by process, once for a call that was interrupted in the trace', () => {
+describe('fsync calls in a trace', () => {
+  it('are counted per process, and once if the trace splits them over two lines', () => {
     const trace = [
       '11 fdatasync(5) = 0',
       '12 fsync(6 <unfinished ...>',

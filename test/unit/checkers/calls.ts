@@ -1,9 +1,10 @@
-/** Short ways to write histories down. Times are whole numbers; every call gets the next id. */
+/** Helpers for writing operation histories concisely. Times are integers, and each call gets the next ID. */
 import type { Precondition, Version } from '../../../core/protocol/operation.js';
 import type { HistoryCall, ReadCall, WriteCall } from '../../simulation/checkers/history.js';
 
 export const none: Precondition = { type: 'none', versions: null };
 
+/** Builds a version. */
 export function at(seq: number, epoch = 1): Version {
   return { epoch, seq };
 }
@@ -45,6 +46,7 @@ export function remove(from: number, to: number, result: Version | WriteCall['re
   return { ...put(from, to, '', result), kind: 'delete' };
 }
 
+/** Builds a put that never returned, so its outcome is unknown. */
 export function lost(from: number, value: string, extras: WriteExtras = {}): WriteCall {
   return put(from, Infinity, value, { type: 'unknown' }, extras);
 }
@@ -59,11 +61,12 @@ export function read(from: number, to: number, seen: [string, Version] | null): 
   };
 }
 
+/** Turns a read into an eventual read with an optional minimum version. */
 export function relaxed(base: ReadCall, atLeast: Version | null): ReadCall {
   return { ...base, consistency: 'eventual', atLeast };
 }
 
-/** The calls in the order in which they returned, as a run records them. */
+/** Sorts calls by return time, the order in which a simulation run records them. */
 export function history(...calls: HistoryCall[]): HistoryCall[] {
   return [...calls].sort((a, b) => a.returnedAt - b.returnedAt);
 }

@@ -27,8 +27,8 @@ function checker(...replicas: FinalReplica[]) {
   return checkEqualReplicas([{ partition: 0, replicas }]);
 }
 
-describe('equal replicas', () => {
-  it('passes equal ones, also where one log reaches back farther', () => {
+describe('the replica equality checker', () => {
+  it('accepts equal replicas, even if one retains more of the log', () => {
     const longer = replica('w2');
     longer.log.baseSeq = 0;
     expect(checker(replica('w1'), longer, replica('w3'))).toBeUndefined();
@@ -50,12 +50,12 @@ describe('equal replicas', () => {
     );
   });
 
-  it('finds a different position of the tables', () => {
+  it('finds tables at different applied positions', () => {
     const behind = replica('w2', { table: { appliedSeq: 2, rows: replica('w2').table.rows } });
     expect(checker(replica('w1'), behind)).toMatch(/tables of w1 and w2 are at 3 and 2/);
   });
 
-  it('finds a row that is missing, other, or damaged', () => {
+  it('finds a row that is missing, different or corrupt', () => {
     const rows = (value: string, corrupt: boolean) => new Map([['k', { epoch: 1, seq: 3, value, corrupt }]]);
     for (const wrong of [new Map<never, never>(), rows('b', false), rows('a', true)]) {
       const other = replica('w2', { table: { appliedSeq: 3, rows: wrong } });
@@ -64,34 +64,34 @@ describe('equal replicas', () => {
   });
 });
 
-describe('acknowledged writes', () => {
+describe('the acknowledged write checker', () => {
   const calls = history(put(0, 1, 'a', at(1)), put(2, 3, 'b', at(2)), lost(4, 'c'));
   const row = (seq: number, value: string) => () => ({ version: at(seq), value });
 
-  it('passes the newest one, or a later one of unknown outcome', () => {
+  it('accepts the latest acknowledged write, or a later write with an unknown outcome', () => {
     expect(checkAcknowledgedWrites(calls, row(2, 'b'))).toBeUndefined();
     expect(checkAcknowledgedWrites(calls, row(3, 'c'))).toBeUndefined();
   });
 
-  it('finds one that is gone, older, changed, or overwritten by nobody', () => {
+  it('finds a row that is missing, outdated, changed, or was never written', () => {
     expect(checkAcknowledgedWrites(calls, () => null)).toMatch(/is gone/);
     expect(checkAcknowledgedWrites(calls, row(1, 'a'))).toMatch(/older than the acknowledged/);
     expect(checkAcknowledgedWrites(calls, row(2, 'x'))).toMatch(/holds x/);
     expect(checkAcknowledgedWrites(calls, row(9, 'x'))).toMatch(/nobody wrote/);
   });
 
-  it('passes an absent row only after a delete', () => {
+  it('accepts an absent row only after a delete', () => {
     const deleted = history(...calls, remove(5, 6, at(4)));
     expect(checkAcknowledgedWrites(deleted, () => null)).toBeUndefined();
     expect(checkAcknowledgedWrites(deleted, row(2, 'b'))).toMatch(/older than the acknowledged/);
   });
 });
 
-describe('relaxed reads', () => {
+describe('the relaxed read checker', () => {
   const writes = [put(0, 1, 'a', at(1)), put(2, 3, 'b', at(2)), put(4, 5, 'c', at(3))];
   const all = () => true;
 
-  it('pass what is old but committed', () => {
+  it('accepts stale but committed values', () => {
     expect(
       checkRelaxedReads(history(...writes, relaxed(read(6, 7, ['a', at(1)]), null)), all),
     ).toBeUndefined();
@@ -103,21 +103,21 @@ describe('relaxed reads', () => {
     ).toBeUndefined();
   });
 
-  it('find what is not committed, also in linearizable reads', () => {
+  it('finds uncommitted values, also in linearizable reads', () => {
     const seen = read(6, 7, ['c', at(3)]);
     const onlyTwo = (_partition: number, { seq }: { seq: number }) => seq <= 2;
     expect(checkRelaxedReads(history(...writes, relaxed(seen, null)), onlyTwo)).toMatch(/not committed/);
     expect(checkRelaxedReads(history(...writes, seen), onlyTwo)).toMatch(/not committed/);
   });
 
-  it('find what is older than the version asked for, or missing', () => {
+  it('finds a result that is older than the requested version, or missing', () => {
     expect(checkRelaxedReads(history(...writes, relaxed(read(6, 7, ['a', at(1)]), at(2))), all)).toMatch(
       /older than/,
     );
     expect(checkRelaxedReads(history(...writes, relaxed(read(6, 7, null), at(2))), all)).toMatch(/missed/);
   });
 
-  it('find values from nowhere and from the future', () => {
+  it('finds values that were never written or not yet written', () => {
     expect(checkRelaxedReads(history(relaxed(read(0, 1, ['z', at(1)]), null)), all)).toMatch(/nobody wrote/);
     const early = relaxed(read(0, 1, ['a', at(1)]), null);
     expect(checkRelaxedReads(history(early, put(2, 3, 'a', at(1))), all)).toMatch(/before it was written/);

@@ -7,14 +7,14 @@ import { at, history, lost, put, read, relaxed, remove } from './calls.js';
 const first = () => put(0, 1, 'a', at(1), { created: true });
 
 const right: [string, HistoryCall[]][] = [
-  ['nothing at all', []],
+  ['an empty history', []],
   ['a write, then reads of it', history(first(), read(2, 3, ['a', at(1)]), read(4, 5, ['a', at(1)]))],
   [
-    'a read beside a write may see either value',
+    'either value in a read concurrent with a write',
     history(first(), put(2, 9, 'b', at(2)), read(3, 4, ['a', at(1)]), read(5, 6, ['b', at(2)])),
   ],
   [
-    'writes side by side in the order of their versions',
+    'concurrent writes ordered by their versions',
     history(put(0, 9, 'b', at(2)), put(0, 9, 'a', at(1), { created: true }), read(10, 11, ['b', at(2)])),
   ],
   [
@@ -25,13 +25,13 @@ const right: [string, HistoryCall[]][] = [
     'a write of unknown outcome that never happened',
     history(first(), lost(2, 'b'), read(8, 9, ['a', at(1)])),
   ],
-  ['a delete, then nothing there', history(first(), remove(2, 3, at(2)), read(4, 5, null))],
+  ['a delete, then a read that finds nothing', history(first(), remove(2, 3, at(2)), read(4, 5, null))],
   [
     'a delete that found nothing',
     history(remove(0, 1, { type: 'absent' }), put(2, 3, 'a', at(1), { created: true })),
   ],
   [
-    'a conditional write on the version that was there',
+    'a conditional write on the current version',
     history(first(), put(2, 3, 'b', at(2), { precondition: { type: 'ifMatch', versions: [at(1)] } })),
   ],
   [
@@ -49,7 +49,7 @@ const right: [string, HistoryCall[]][] = [
     ),
   ],
   [
-    'a request repeated with its idempotency key',
+    'a request retried with its idempotency key',
     history(
       put(0, Infinity, 'a', { type: 'unknown' }, { idempotencyKey: 'r' }),
       put(4, 5, 'a', at(1), { idempotencyKey: 'r', created: true }),
@@ -57,7 +57,7 @@ const right: [string, HistoryCall[]][] = [
     ),
   ],
   [
-    'a key that was written by someone whose answer was lost, before a write that replaced it',
+    'an overwrite of a write whose response was lost',
     history(lost(0, 'x'), put(2, 3, 'a', at(2), { created: false })),
   ],
   [
@@ -66,15 +66,15 @@ const right: [string, HistoryCall[]][] = [
   ],
 ];
 
-/** Wrong in the eyes of both checkers. */
+/** Histories that both checkers must reject. */
 const wrong: [string, HistoryCall[]][] = [
   ['a stale read', history(first(), put(2, 3, 'b', at(2)), read(4, 5, ['a', at(1)]))],
   [
-    'a read that goes back behind another read',
+    'a read that is older than an earlier read',
     history(first(), put(2, 9, 'b', at(2)), read(3, 4, ['b', at(2)]), read(5, 6, ['a', at(1)])),
   ],
-  ['an acknowledged write that is gone', history(first(), read(2, 3, null))],
-  ['a read of a value that nobody wrote', history(first(), read(2, 3, ['z', at(1)]))],
+  ['a lost acknowledged write', history(first(), read(2, 3, null))],
+  ['a read of a value that was never written', history(first(), read(2, 3, ['z', at(1)]))],
   [
     'a read of a write that was not applied',
     history(first(), put(2, 3, 'b', { type: 'notApplied' }), read(4, 5, ['b', at(2)])),
@@ -83,7 +83,7 @@ const wrong: [string, HistoryCall[]][] = [
     'a read of a value before it was written',
     history(first(), read(2, 3, ['b', at(2)]), put(4, 5, 'b', at(2))),
   ],
-  ['a deleted key that is there again', history(first(), remove(2, 3, at(2)), read(4, 5, ['a', at(1)]))],
+  ['a deleted key that reappears', history(first(), remove(2, 3, at(2)), read(4, 5, ['a', at(1)]))],
   [
     'two conditional writes on one version',
     history(
@@ -94,7 +94,7 @@ const wrong: [string, HistoryCall[]][] = [
   ],
   ['two writes that both created the key', history(first(), put(2, 3, 'b', at(2), { created: true }))],
   [
-    'a precondition that failed although it held',
+    'a precondition that failed although it was met',
     history(
       first(),
       put(
@@ -121,20 +121,20 @@ const wrong: [string, HistoryCall[]][] = [
     ),
   ],
   [
-    'a delete that found nothing where something was',
+    'a delete that missed an existing key',
     history(first(), remove(2, 3, { type: 'absent' }), read(4, 5, ['a', at(1)])),
   ],
   [
-    'a value of unknown outcome that comes and goes',
+    'a write of unknown outcome that appears and then disappears',
     history(first(), lost(2, 'b'), read(3, 4, ['b', at(2)]), read(5, 6, ['a', at(1)])),
   ],
 ];
 
-/** Only versions tell that these are wrong. */
+/** Histories that only the version checker can reject. */
 const wrongInVersions: [string, HistoryCall[]][] = [
   ['one version given to two writes', history(first(), put(2, 3, 'b', at(1)))],
   [
-    'a version below one that was answered before',
+    'a version below a previously acknowledged one',
     history(put(0, 1, 'a', at(5), { created: true }), put(2, 3, 'b', at(4))),
   ],
   ['a value read under another version', history(first(), read(2, 3, ['a', at(7)]))],
@@ -155,20 +155,20 @@ function verdicts(calls: HistoryCall[]): Finding[] {
   return [checkVersions(calls), checkBySearch(calls)];
 }
 
-describe('the checkers of linearizability', () => {
-  it.each(right)('pass %s', (_name, calls) => {
+describe('the linearizability checkers', () => {
+  it.each(right)('accept %s', (_name, calls) => {
     expect(verdicts(calls)).toEqual([undefined, undefined]);
   });
 
-  it.each(wrong)('find %s', (_name, calls) => {
+  it.each(wrong)('reject %s', (_name, calls) => {
     expect(verdicts(calls)).toEqual([expect.any(String), expect.any(String)]);
   });
 
-  it.each(wrongInVersions)('find %s', (_name, calls) => {
+  it.each(wrongInVersions)('reject by version %s', (_name, calls) => {
     expect(checkVersions(calls)).toEqual(expect.any(String));
   });
 
-  it('checker every key for itself', () => {
+  it('check each key independently', () => {
     const calls = history(
       first(),
       put(2, 3, 'b', at(2), { key: 'other', created: true }),
@@ -177,7 +177,7 @@ describe('the checkers of linearizability', () => {
     expect(verdicts(calls)).toEqual([undefined, undefined]);
   });
 
-  it('call a search that does not end within its bound a finding', () => {
+  it('report a violation when the search exceeds its step limit', () => {
     const calls = history(first(), read(2, 3, ['a', at(1)]), read(4, 5, ['a', at(1)]));
     expect(checkBySearch(calls, 1)).toMatch(/found in 1 steps/);
   });

@@ -3,7 +3,7 @@ import type { Mark } from '../../../core/backup/mark.js';
 import { checkMarks } from '../../simulation/checkers/marks.js';
 import { at, put } from './calls.js';
 
-/** Of one key in each of two partitions. */
+/** Writes to one key in each of two partitions. */
 const history = [
   put(0, 1, 'a', at(1)),
   { ...put(2, 3, 'b', at(1), { key: 'other' }), partition: 1 },
@@ -14,17 +14,17 @@ function mark(...seqs: number[]): Mark {
   return { wallMs: 0, positions: seqs.map((seq, partition) => ({ partition, epoch: 1, seq })) };
 }
 
-describe('marks', () => {
-  it('pass if nothing is missing that was acknowledged before', () => {
+describe('the consistent cut checker', () => {
+  it('accepts a cut that includes every write acknowledged before an included one', () => {
     expect(checkMarks(history, [mark(0, 0), mark(1, 0), mark(1, 1), mark(2, 1)])).toBeUndefined();
   });
 
-  it('are found to be of two instants', () => {
+  it('finds a cut that includes a write but lacks an earlier one', () => {
     expect(checkMarks(history, [mark(2, 0)])).toMatch(/has 1-2 of k .* lacks 1-1 of other/);
     expect(checkMarks(history, [mark(0, 1)])).toMatch(/has 1-1 of other .* lacks 1-1 of k/);
   });
 
-  it('count a request that was repeated from its first try', () => {
+  it('dates a retried request from its first attempt', () => {
     const extras = { idempotencyKey: 'x' };
     const lostTry = put(0, Infinity, 'a', { type: 'unknown' }, extras);
     const tries = [lostTry, put(6, 7, 'a', at(1), extras)];

@@ -53,7 +53,9 @@ function view(syncedEpoch: number, lastSeq: number, changes: Partial<LogView> = 
   };
 }
 
-/** Epoch 1 is true, and two of its three voters hold entries 1 and 2. */
+/**
+ * Returns a checker in which the ring has confirmed epoch 1, and two of three voters have entries 1 and 2.
+ */
 function committedTwo(mayRepeat?: (idempotencyKey: string) => boolean): ProtocolInvariants {
   const checker = new ProtocolInvariants(mayRepeat);
   checker.ringSwapped(null, ring(1, record(0, 1)));
@@ -74,8 +76,8 @@ const belief: ReplicaBelief = {
   appliedSeq: 2,
 };
 
-describe('the checker of the invariants', () => {
-  it('passes a partition that is written, applied, served and reconfigured', () => {
+describe('the protocol invariant checker', () => {
+  it('accepts a partition that is written, applied, served and reconfigured', () => {
     const checker = committedTwo();
     expect(checker.committedSeq(0)).toBe(2);
     expect(checker.isCommitted(0, { epoch: 1, seq: 2 })).toBe(true);
@@ -87,7 +89,7 @@ describe('the checker of the invariants', () => {
     checker.ringSwapped(ring(3, record(1, 2)), ring(4, record(2, 2, 'w2')));
   });
 
-  it('finds a request that is committed twice, unless its time was over', () => {
+  it('finds a request that is committed twice, unless its idempotency record had expired', () => {
     const again = [entry(1, 3, 'v', 'i'), entry(1, 4, 'v', 'i')];
     const commit = (checker: ProtocolInvariants) => {
       for (const id of ['w1', 'w2']) checker.logWritten(`store-${id}`, 0, view(1, 4), again);
@@ -113,7 +115,7 @@ describe('the checker of the invariants', () => {
       (checker) => checker.applied('store-w1', 0, [entry(1, 3)]),
     ],
     [
-      'an entry applied that is another one',
+      'an applied entry that differs from the committed one',
       /not committed/,
       (checker) => checker.applied('store-w1', 0, [entry(2, 2)]),
     ],
@@ -123,17 +125,17 @@ describe('the checker of the invariants', () => {
       (checker) => checker.logWritten('store-w3', 0, view(1, 2), [entry(1, 2, 'x')]),
     ],
     [
-      'a promise that falls',
+      'a promise that decreases',
       /promise fell/,
       (checker) => checker.logWritten('store-w1', 0, view(1, 2, { promisedEpoch: 0 }), []),
     ],
     [
-      'a promise that is forgotten',
+      'a promise that is lost',
       /promise was forgotten/,
       (checker) => checker.logWritten('store-w1', 0, null, []),
     ],
     [
-      'a synced epoch that falls',
+      'a synced epoch that decreases',
       /synced epoch fell/,
       (checker) => {
         checker.logWritten('store-w3', 0, view(2, 2), []);
@@ -141,12 +143,12 @@ describe('the checker of the invariants', () => {
       },
     ],
     [
-      'a cut within the synced epoch',
+      'a truncation within the synced epoch',
       /cut from 2 to 1/,
       (checker) => checker.logWritten('store-w1', 0, view(1, 1), []),
     ],
     [
-      'two beginnings of one epoch',
+      'two start positions for one epoch',
       /two beginnings/,
       (checker) => {
         checker.logWritten('store-w2', 0, view(2, 2), []);
@@ -154,7 +156,7 @@ describe('the checker of the invariants', () => {
       },
     ],
     [
-      'serving below the own promise',
+      'a primary that serves below its promise',
       /below its promise/,
       (checker) => checker.believed(run, { ...belief, promisedEpoch: 2 }),
     ],
@@ -177,7 +179,7 @@ describe('the checker of the invariants', () => {
       },
     ],
     [
-      'a configuration whose voters lack what is committed',
+      'a configuration whose voters lack committed entries',
       /only 1 of 3 voters hold/,
       (checker) => {
         checker.ringSwapped(ring(2, record(1, 1)), ring(3, record(1, 2)));
@@ -187,7 +189,7 @@ describe('the checker of the invariants', () => {
       },
     ],
     [
-      'a configuration with another entry where something is committed',
+      'a configuration that overwrites a committed entry',
       /another entry/,
       (checker) => {
         checker.ringSwapped(ring(2, record(1, 1)), ring(3, record(1, 2)));
@@ -206,17 +208,17 @@ describe('the checker of the invariants', () => {
       (checker) => checker.ringSwapped(ring(2, record(1, 1)), ring(4, record(1, 1))),
     ],
     [
-      'an epoch that falls',
+      'an epoch that decreases',
       /epoch fell/,
       (checker) => checker.ringSwapped(ring(2, record(2, 2)), ring(3, record(1, 2))),
     ],
     [
-      'an epoch committed over another attempt',
+      'an epoch confirmed despite a newer pending reconfiguration',
       /committed over the attempt/,
       (checker) => checker.ringSwapped(ring(2, record(1, 3)), ring(3, record(2, 3))),
     ],
     [
-      'an attempt that was allocated before',
+      'a reconfiguration that reuses an epoch',
       /was allocated before/,
       (checker) =>
         checker.ringSwapped(
@@ -225,7 +227,7 @@ describe('the checker of the invariants', () => {
         ),
     ],
     [
-      'a counter that falls',
+      'an epoch counter that decreases',
       /counter fell/,
       (checker) => checker.ringSwapped({ ...ring(2, record(1, 1)), epochCounter: 5 }, ring(3, record(1, 1))),
     ],
@@ -235,7 +237,7 @@ describe('the checker of the invariants', () => {
       (checker) => checker.ringSwapped(ring(2, record(1, 1)), ring(3, record(1, 1, 'w2'))),
     ],
     [
-      'a primary that is no voter',
+      'a primary that is not a voter',
       /not a voter/,
       (checker) => checker.ringSwapped(ring(2, record(1, 2)), ring(3, record(2, 2, 'w9'))),
     ],
