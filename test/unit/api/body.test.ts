@@ -1,4 +1,4 @@
-/** Bodies of both kinds, in pieces of any size. */
+/** Tests the parsing of fixed-length and chunked request bodies that arrive in pieces of any size. */
 import { describe, expect, it } from '@jest/globals';
 import fc from 'fast-check';
 import { KvorumError } from '../../../core/errors.js';
@@ -16,7 +16,9 @@ function counting() {
   };
 }
 
-/** Pushes in pieces of these sizes, then the rest; answers what was left over. */
+/**
+ * Pushes `bytes` in pieces of the given sizes, then the remainder. Returns the bytes that were not consumed.
+ */
 function pushAll(body: Body, bytes: Buffer, sizes: number[] = []): Buffer {
   let rest = bytes;
   for (const size of [...sizes, bytes.length]) {
@@ -34,7 +36,7 @@ const chunked = (text: string, sizes: number[] = [], lengthMax = 1_000) => {
 };
 
 describe('a body of known length', () => {
-  it('takes what is its own, in any pieces', () => {
+  it('consumes exactly its length, in pieces of any size', () => {
     const pieces = fc.array(fc.integer({ min: 1, max: 50 }), { maxLength: 20 });
     fc.assert(
       fc.property(fc.uint8Array({ minLength: 1, maxLength: 300 }), pieces, (value, sizes) => {
@@ -47,7 +49,7 @@ describe('a body of known length', () => {
     );
   });
 
-  it('costs what has come, not what was announced', () => {
+  it('charges the memory budget for received bytes, not for the declared length', () => {
     const budget = counting();
     const body = new SizedBody(1_000_000, budget);
     body.push(Buffer.alloc(10));
@@ -65,7 +67,7 @@ describe('a chunked body', () => {
     ['3;x=y\r\nabc\r\nA\r\n0123456789\r\n000\r\n\r\nGET', 'abc0123456789', 'GET'],
     ['1 ;x\r\na\r\n0\r\nTrailer: x\r\nOther:\r\n\r\n', 'a', ''],
     ['2\r\n\r\n\r\n0\r\n\r\n', '\r\n', ''],
-  ])('%j says %j', (input, text, rest) => {
+  ])('%j decodes to %j', (input, text, rest) => {
     expect(chunked(input)).toEqual({ isWhole: true, text, rest });
     const single = Array<number>(input.length).fill(1);
     expect(chunked(input, single)).toMatchObject({ isWhole: true, text });
@@ -88,22 +90,22 @@ describe('a chunked body', () => {
     '0\r\n folded: x\r\n\r\n',
     `0\r\n${'A: b\r\n'.repeat(33)}\r\n`,
     '1\r\r\na',
-  ])('is refused: %j', (input) => {
+  ])('is rejected: %j', (input) => {
     expect(() => chunked(input)).toThrow(/chunked body is malformed/);
   });
 
-  it('is refused at the chunk that would be too much, before its bytes come', () => {
+  it('is rejected at the size line of the chunk that would exceed the limit', () => {
     expect(() => chunked('5\r\nabcde\r\n6\r\n', [], 10)).toThrow(/too large/);
     expect(chunked('5\r\nabcde\r\n5\r\nfghij\r\n0\r\n\r\n', [], 10)).toMatchObject({ text: 'abcdefghij' });
   });
 
-  it('is not whole before its end', () => {
+  it('is incomplete until its last byte has arrived', () => {
     const input = '3\r\nabc\r\n0\r\nA: b\r\n\r\n';
     for (let end = 0; end < input.length; end += 1)
       expect([end, chunked(input.slice(0, end)).isWhole]).toEqual([end, false]);
   });
 
-  it('is read alike in any pieces', () => {
+  it('decodes identically for any split of the input', () => {
     const chunks = fc.array(fc.uint8Array({ minLength: 1, maxLength: 40 }), { maxLength: 8 });
     const pieces = fc.array(fc.integer({ min: 1, max: 30 }), { maxLength: 30 });
     fc.assert(

@@ -1,11 +1,11 @@
-/** Entity tags by RFC 9110, and the conditions made of them. */
+/** Tests entity tags (RFC 9110) and the preconditions that use them. */
 import { describe, expect, it } from '@jest/globals';
 import fc from 'fast-check';
 import { parseTagCondition, writePrecondition } from '../../../node/api/entity-tag.js';
 import { formatVersion, isListed, parseVersion } from '../../../node/service/versions.js';
 
 describe('versions', () => {
-  it('are read back as they are written', () => {
+  it('round-trip', () => {
     const position = fc.integer({ min: 1, max: Number.MAX_SAFE_INTEGER });
     fc.assert(
       fc.property(position, position, (epoch, seq) => {
@@ -27,12 +27,12 @@ describe('versions', () => {
     '1-9007199254740993',
     '1-1\n',
     '+1-1',
-  ])('have one spelling: %j is none', (text) => {
+  ])('have a canonical form that excludes %j', (text) => {
     expect(parseVersion(text)).toBeNull();
   });
 });
 
-describe('conditions', () => {
+describe('preconditions', () => {
   it.each([
     ['*', null],
     ['"1-2"', [[1, 2]]],
@@ -40,7 +40,7 @@ describe('conditions', () => {
     [' "1-2" , , "3-4",', ['1-2', '3-4']],
     ['"", "a,b", "1-2"', ['1-2']],
     ['"foreign"', []],
-  ])('read %j', (text, expected) => {
+  ])('parse %j', (text, expected) => {
     const versions = parseTagCondition('If-Match', text).versions;
     const expectedTexts = expected?.map((item) => (typeof item === 'string' ? item : item.join('-'))) ?? null;
     expect(versions?.map(formatVersion) ?? null).toEqual(expectedTexts);
@@ -52,19 +52,19 @@ describe('conditions', () => {
   });
 
   it.each(['', ' ', ',', '1-2', '"1-2', '"1-2" "3-4"', '"1-2""3-4"', '*, "1-2"', 'w/"1-2"', '"a b"', '""x'])(
-    'refuse %j',
+    'reject %j',
     (text) => {
       expect(() => parseTagCondition('If-Match', text)).toThrow(/If-Match/);
     },
   );
 
-  it('are bounded', () => {
+  it('are limited to 256 entity tags', () => {
     const list = (count: number) => Array.from({ length: count }, (_, index) => `"1-${index + 1}"`).join();
     expect(parseTagCondition('If-Match', list(256)).versions).toHaveLength(256);
     expect(() => parseTagCondition('If-Match', list(257))).toThrow(/more than 256/);
   });
 
-  it('never take long, whatever is in them', () => {
+  it('parse or reject arbitrary long input without hanging', () => {
     fc.assert(
       fc.property(fc.stringMatching(/^[ ,"W/*a1-]{0,2000}$/), (text) => {
         try {
@@ -76,7 +76,7 @@ describe('conditions', () => {
     );
   });
 
-  it('hold by version, and * for whatever exists', () => {
+  it('match by version, and * matches any existing key', () => {
     const current = { epoch: 1, seq: 2 };
     expect(isListed({ versions: null }, current)).toBe(true);
     expect(isListed({ versions: null }, null)).toBe(false);
@@ -85,7 +85,7 @@ describe('conditions', () => {
     expect(isListed({ versions: [] }, current)).toBe(false);
   });
 
-  it('of a write are one or none', () => {
+  it('of a write allow at most one of If-Match and If-None-Match', () => {
     expect(writePrecondition(null, null)).toEqual({ type: 'none', versions: null });
     expect(writePrecondition('*', null)).toEqual({ type: 'ifMatch', versions: null });
     expect(writePrecondition(null, '"1-2"')).toEqual({

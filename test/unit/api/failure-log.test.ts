@@ -1,7 +1,7 @@
 import { expect, it } from '@jest/globals';
 import { FailureLog } from '../../../node/api/request-identity.js';
 
-it('tells of failures by name, and of no more than ten a second', () => {
+it('logs at most ten failed requests per second, and counts the suppressed ones', () => {
   const told: unknown[] = [];
   const clock = { time: 5_000, now: () => clock.time };
   const log = new FailureLog({ warn: (message, fields) => told.push([message, fields]) }, clock);

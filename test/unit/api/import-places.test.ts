@@ -1,13 +1,13 @@
 import { expect, it } from '@jest/globals';
 import { GaveWay, ImportPlaces } from '../../../node/api/import/import-places.js';
 
-/** Says no more after its first piece. */
+/** A request body that stalls after its first piece. */
 async function* body(bytes: number): AsyncGenerator<Uint8Array> {
   yield new Uint8Array(bytes);
   await new Promise(() => undefined);
 }
 
-it('of those that keep everybody out, the slowest gives way, and nobody who sends', async () => {
+it('evicts a stalled import when all slots are taken, but none that is sending data', async () => {
   let now = 0;
   const places = new ImportPlaces(() => now);
   const ends: Promise<unknown>[] = [];

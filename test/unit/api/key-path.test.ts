@@ -1,4 +1,4 @@
-/** Keys and queries in targets: every spelling, every refusal. */
+/** Tests the decoding and validation of keys and query strings in request targets. */
 import { describe, expect, it } from '@jest/globals';
 import fc from 'fast-check';
 import { parseKey, parseQuery, splitTarget } from '../../../node/api/key-path.js';
@@ -19,7 +19,7 @@ describe('a key in a path', () => {
     ['%C3%A9\u00c3\u00a9', 'éé'],
     ['{tag}:1', '{tag}:1'],
     ['%F0%9F%98%80', '😀'],
-  ])('%j stands for %j', (encoded, key) => {
+  ])('%j decodes to %j', (encoded, key) => {
     expect(keyOf(encoded)).toBe(key);
   });
 
@@ -37,7 +37,7 @@ describe('a key in a path', () => {
     ['%C0%AF', 'not UTF-8'],
     ['\u00e9', 'not UTF-8'],
     ['a#b', '#'],
-  ])('%j is refused: %s', (encoded, why) => {
+  ])('%j is rejected: %s', (encoded, why) => {
     expect(() => keyOf(encoded)).toThrow(why);
   });
 
@@ -46,19 +46,19 @@ describe('a key in a path', () => {
     ['%C3%A9', 512, ''],
     ['%C3%A9', 513, 'longer than 1024'],
     ['a', 4_000, 'longer than 1024'],
-  ])('of %s %d times is refused: %j', (unit, times, why) => {
+  ])('of %s repeated %d times is checked against the length limit: %j', (unit, times, why) => {
     if (why === '') expect(keyOf(unit.repeat(times))).toHaveLength(times);
     else expect(() => keyOf(unit.repeat(times))).toThrow(why);
   });
 
-  it('of any text is read back, at any length up to the limit', () => {
+  it('round-trips any text up to the length limit', () => {
     const key = fc
       .string({ unit: 'binary', minLength: 1, maxLength: 300 })
       .filter((text) => !text.includes('\0') && Buffer.byteLength(text) <= 1_024);
     fc.assert(fc.property(key, (text) => expect(keyOf(encodeURIComponent(text))).toBe(text)));
   });
 
-  it('is never anything but UTF-8 without a zero byte', () => {
+  it('always decodes to valid UTF-8 without a zero byte, or is rejected', () => {
     fc.assert(
       fc.property(fc.stringMatching(/^(%[0-9a-fA-F]{2}|[a-c%]){1,12}$/), (encoded) => {
         let key: Buffer;
@@ -75,7 +75,7 @@ describe('a key in a path', () => {
   });
 });
 
-describe('a target', () => {
+describe('a request target', () => {
   it.each([
     ['/v1/kv/a?x=1?y', '/v1/kv/a', 'x=1?y'],
     ['/v1/kv/a?', '/v1/kv/a', ''],
@@ -83,7 +83,7 @@ describe('a target', () => {
     ['HTTPS://host', '', ''],
     ['*', '*', ''],
     ['//host/v1', '//host/v1', ''],
-  ])('%j falls into path and query', (target, path, query) => {
+  ])('%j is split into path and query', (target, path, query) => {
     expect(splitTarget(target)).toEqual({ path, query });
   });
 });
@@ -97,14 +97,14 @@ describe('a query', () => {
     ]);
   });
 
-  it('names every unknown parameter', () => {
+  it('reports every unknown parameter', () => {
     expect(() => parseQuery('a=1&ttl=5&x%22=', ['a'])).toThrow(
       'unknown query parameters: "ttl", "x\\""; known are a',
     );
     expect(() => parseQuery('__proto__=1', [])).toThrow('this request takes none');
   });
 
-  it.each(['a=1&a=2', 'a=%', 'a=%FF', '%zz=1'])('refuses %j', (query) => {
+  it.each(['a=1&a=2', 'a=%', 'a=%FF', '%zz=1'])('rejects %j', (query) => {
     expect(() => parseQuery(query, ['a'])).toThrow();
   });
 });

@@ -4,7 +4,7 @@ import { parseHead } from '../../../node/api/http/parse-head.js';
 import { splitTarget } from '../../../node/api/key-path.js';
 import { parseCall } from '../../../node/api/kv-call.js';
 
-it('keys that are longer than is allowed now can be read and deleted, and not written', () => {
+it('reads and deletes keys that exceed the current length limit, but does not write them', () => {
   const limits = { ...defaultLimits, keyBytesMax: 100 };
   const call = (method: string) => {
     const lines = [`${method} /v1/kv/${'k'.repeat(900)} HTTP/1.1`, 'Host: x', 'Content-Length: 0'];

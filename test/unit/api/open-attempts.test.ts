@@ -1,9 +1,11 @@
-/** For how long a partition has been between two configurations, whatever else changes in the ring. */
+/**
+ * Tests how long a partition's reconfiguration is reported as pending, independently of other ring changes.
+ */
 import { expect, it } from '@jest/globals';
 import { OpenAttempts } from '../../../node/status/open-attempts.js';
 import { ringOf } from '../../support/ring-of.js';
 
-it('counts from the first attempt at a new configuration until there is one', () => {
+it('measures from the first reconfiguration attempt until a new epoch is confirmed', () => {
   const attempts = new OpenAttempts();
   const ring = ringOf(7, 3, 'a');
   const show = (change: { epoch?: number; attempt?: number }, now: number) => {
@@ -15,7 +17,7 @@ it('counts from the first attempt at a new configuration until there is one', ()
   show({ attempt: 4 }, 60_000);
   show({ attempt: 5 }, 65_000);
   expect(attempts.lastsMs(0, 72_000)).toBe(12_000);
-  // One was found, and the next attempt began before this worker was told.
+  // One reconfiguration completed, and the next started before this worker received the ring.
   show({ epoch: 5, attempt: 6 }, 80_000);
   expect(attempts.lastsMs(0, 81_000)).toBe(1_000);
   show({ epoch: 6 }, 82_000);

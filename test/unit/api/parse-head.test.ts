@@ -1,4 +1,4 @@
-/** Heads of requests: what RFC 9112 allows is read, and nothing else. */
+/** Checks that the parser of request heads accepts what RFC 9112 allows and rejects everything else. */
 import { describe, expect, it } from '@jest/globals';
 import fc from 'fast-check';
 import { KvorumError } from '../../../core/errors.js';
@@ -19,7 +19,7 @@ function codeOf(run: () => unknown): string {
 }
 
 describe('the head of a request', () => {
-  it('is read with the fields that matter', () => {
+  it('is parsed into the relevant header fields', () => {
     const { head, isKept } = lines(
       'PUT /v1/kv/a?b HTTP/1.1',
       'HOST:x',
@@ -49,7 +49,7 @@ describe('the head of a request', () => {
     [[get, host, 'Connection: closet'], true],
     [['GET / HTTP/1.0'], false],
     [['GET / HTTP/1.0', host], false],
-  ])('%j leaves the connection open: %j', (parts, isKept) => {
+  ])('%j keeps the connection alive: %j', (parts, isKept) => {
     expect(lines(...parts).isKept).toBe(isKept);
   });
 
@@ -97,18 +97,18 @@ describe('the head of a request', () => {
     ['malformed-header', [get, host, 'Content-Type: a/b', 'Content-Type: c/d']],
     ['malformed-header', [get, host, 'Idempotency-Key: a', 'Idempotency-Key: a']],
     ['headers-too-large', [get, host, ...Array.from({ length: 64 }, (_, index) => `X-${index}: y`)]],
-  ])('is refused as %s: %j', (code, parts) => {
-    // A vertical tab is a control character before it is a wrong coding.
+  ])('is rejected as %s: %j', (code, parts) => {
+    // A vertical tab is rejected as a control character before the transfer coding is checked.
     const expected = parts.join().includes('\u000b') ? 'malformed-request' : code;
     expect(codeOf(() => lines(...parts))).toBe(expected);
   });
 
-  it('takes as many fields as are allowed', () => {
+  it('accepts the maximum number of header fields', () => {
     const fields = Array.from({ length: 63 }, (_, index) => `X-${index}: y`);
     expect(lines(get, host, ...fields).head.target).toBe('/v1/kv/a');
   });
 
-  it('never fails in another way, whatever arrives', () => {
+  it('throws only KvorumError for arbitrary input', () => {
     const piece = fc.constantFrom(
       'GET',
       ' ',

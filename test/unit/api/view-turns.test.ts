@@ -1,8 +1,8 @@
-/** Views take turns with clients. */
+/** Checks that requests to status endpoints are rate limited, so that they do not starve client requests. */
 import { expect, it } from '@jest/globals';
 import { ViewTurns } from '../../../node/api/view-turns.js';
 
-it('leaves others as much time as views take, and runs each once', async () => {
+it('pauses between status requests for as long as they take, and runs each once', async () => {
   let now = 0;
   const turns = new ViewTurns(() => now);
   const ran: number[] = [];
@@ -23,7 +23,7 @@ it('leaves others as much time as views take, and runs each once', async () => {
   expect(others).toBeGreaterThanOrEqual(2);
 });
 
-it('refuses who comes when too many wait', () => {
+it('rejects status requests when the queue is full', () => {
   const turns = new ViewTurns(() => 0);
   const taken = Array.from({ length: 300 }, () => turns.take(() => undefined));
   expect(taken.filter(Boolean)).toHaveLength(257);

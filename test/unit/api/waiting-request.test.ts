@@ -1,4 +1,4 @@
-/** Requests with `wait=` end when their client loses its permissions. */
+/** Checks that a request with `wait=` completes when its client's permissions are revoked. */
 import { expect, it } from '@jest/globals';
 import { KeyWait } from '../../../node/service/key-wait.js';
 

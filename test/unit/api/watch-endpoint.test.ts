@@ -1,4 +1,4 @@
-/** What a stream of changes is sent while nothing happens, if its client takes it and if it does not. */
+/** Tests the keepalives on an idle watch stream, with and without backpressure from the client. */
 import { expect, it, jest } from '@jest/globals';
 import type { Reply } from '../../../platform/http/reply.js';
 import { WatchEndpoint } from '../../../node/api/watch/watch-endpoint.js';
@@ -9,7 +9,7 @@ import { Change } from '../../../node/watch/change.js';
 
 const bytes = (text: string) => new TextEncoder().encode(text);
 
-it('a client that takes nothing is sent nothing more, so that its time runs out', () => {
+it('sends no keepalives to a client that is not reading, so that it times out', () => {
   jest.useFakeTimers();
   try {
     const sinks: WatchSink[] = [];

@@ -1,4 +1,7 @@
-/** Every code block of docs/backup.md is classified, and its Kubernetes examples match the schemas. */
+/**
+ * Checks that every code block of docs/backup.md is classified, and that its Kubernetes examples match the
+ * schemas.
+ */
 import { readdirSync } from 'node:fs';
 import path from 'node:path';
 import { describe, expect, it } from '@jest/globals';

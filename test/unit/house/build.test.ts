@@ -1,4 +1,4 @@
-/** The incremental build behind `npm start`, run on a minimal repository. */
+/** Tests the incremental build behind `npm start` on a minimal repository. */
 import { execFileSync } from 'node:child_process';
 import {
   existsSync,

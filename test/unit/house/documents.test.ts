@@ -1,4 +1,7 @@
-/** What `npm run check` says of documents: links that lead nowhere, and commands that cannot be pasted. */
+/**
+ * Tests the documentation linter of `npm run check`, which reports broken links and commands that cannot be
+ * pasted into a shell.
+ */
 import path from 'node:path';
 import { describe, expect, it } from '@jest/globals';
 import { loadScript } from '../../support/scripts.js';
@@ -14,7 +17,7 @@ const faultsOf = (...lines: string[]) => pageFaults(root, 'docs/testing.md', lin
 const faultsOfCommands = (...lines: string[]) => faultsOf('```sh', ...lines, '```');
 
 describe('links', () => {
-  it('lead to files, and to headings', () => {
+  it('are accepted if their file and heading exist', () => {
     expect(
       faultsOf(
         '# What it does, and `how`',
@@ -27,7 +30,7 @@ describe('links', () => {
   });
 
   it.each(['[a](nowhere.md)', '[a](architecture.md#nowhere)', '[a](#nowhere)', '`core/nowhere.ts`'])(
-    'that lead nowhere are found: %s',
+    'are reported if they are broken: %s',
     (text) => {
       expect(faultsOf('# Page', '', text)).toEqual([expect.stringContaining('docs/testing.md:3: ')]);
     },
@@ -35,7 +38,7 @@ describe('links', () => {
 });
 
 describe('commands', () => {
-  it('within a sentence are looked at too', () => {
+  it('are also checked in inline code', () => {
     expect(faultsOf('Type `curl localhost:7401/v1/kv?key=a`.')).toEqual([expect.stringContaining('this ?')]);
   });
 
@@ -46,7 +49,7 @@ describe('commands', () => {
     'kill $(cat kvorum.pid) && [ -f a ] || echo no#comment ${name#a}',
     'kubectl apply -f - <<END\n# a comment for YAML: [a, b] ?\nEND\necho done',
     'case $? in\n  1) value=blue ;; # a script for a file\n  *) exit 1 ;;\nesac',
-  ])('can be pasted: %s', (commands) => {
+  ])('are accepted if they can be pasted: %s', (commands) => {
     expect(faultsOfCommands(commands)).toEqual([]);
   });
 
@@ -58,7 +61,7 @@ describe('commands', () => {
     ['curl [::1]:7401/', 'takes this ['],
     ['echo "it works!now"', 'earlier command'],
     ['helm install kv charts/kvorum …', 'cannot be pasted'],
-  ])('that a shell takes for something else are found: %s', (command, fault) => {
+  ])('are reported if a shell would misinterpret them: %s', (command, fault) => {
     expect(faultsOfCommands('echo first', command)).toEqual([expect.stringContaining(fault)]);
     expect(faultsOf('1. ```sh', `   ${command}`, '   ```')).toEqual([
       expect.stringMatching(/^docs.testing.md:2: /),

@@ -1,4 +1,4 @@
-/** Compiling the SQLite binding against headers of Node.js that would make it abort. */
+/** Tests the workaround for Node.js headers that would make the compiled SQLite binding abort. */
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
@@ -17,7 +17,7 @@ const wrapFile = path.join('include', 'node', 'node_object_wrap.h');
 const before = 'class ObjectWrap {\n  ObjectWrap() {\n    refs_ = 0;\n  }\n  void Wrap() {}\n};\n';
 const since = before.replace('    refs_ = 0;\n', '    refs_ = 0;\n    AddCleanupHook();\n');
 
-describe('headers that a binding is compiled against', () => {
+describe('the Node.js headers for compiling the binding', () => {
   let prefix: string;
   beforeEach(() => {
     prefix = mkdtempSync(path.join(tmpdir(), 'kvorum-prefix-'));
@@ -25,13 +25,13 @@ describe('headers that a binding is compiled against', () => {
   });
   afterEach(() => rmSync(prefix, { recursive: true }));
 
-  it('are used as they are where they are sound, and where there are none', async () => {
+  it('are used unchanged if they are unaffected or absent', async () => {
     writeFileSync(path.join(prefix, wrapFile), before);
     expect(await withSoundHeaders(prefix, (used) => used)).toBe(prefix);
     expect(await withSoundHeaders(undefined, (used) => used)).toBeUndefined();
   });
 
-  it('lack the calls that would abort the process: in a copy that goes away', async () => {
+  it('are patched in a temporary copy to remove the calls that abort the process', async () => {
     writeFileSync(path.join(prefix, wrapFile), since);
     const used = await withSoundHeaders(prefix, (copy) => {
       expect(readFileSync(path.join(copy ?? '', wrapFile), 'utf8')).toBe(before);

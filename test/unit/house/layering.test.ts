@@ -1,6 +1,6 @@
 /**
- * The layering is only worth something if the linter refuses what breaks it: through the real configuration
- * for `core`, and case by case for the rule itself.
+ * Checks that the linter rejects layering violations: end to end with the real configuration for `core`, and
+ * case by case for the rule itself.
  */
 import { spawnSync } from 'node:child_process';
 import path from 'node:path';
@@ -25,7 +25,7 @@ function lint(filePath: string, text: string): LintResult['messages'] {
 }
 
 describe('the configured linter', () => {
-  it('refuses packages, Node, other layers, clock and chance in core', () => {
+  it('rejects packages, Node.js modules, other layers, clocks and randomness in core', () => {
     const messages = lint(
       'core/assert.ts',
       [
@@ -66,7 +66,7 @@ describe('the layering rule', () => {
     ['operator/control-loop.ts', './local/local-ring-store.js'],
     ['operator/control-loop.ts', './kubernetes/ring-store.js'],
     ['node/main.ts', 'fs'],
-  ])('refuses %s importing %s', (importer, specifier) => {
+  ])('rejects %s importing %s', (importer, specifier) => {
     expect(layeringFault(importer, specifier)).toEqual(expect.any(String));
   });
 
@@ -102,7 +102,7 @@ describe('the style check', () => {
     ['core/ring.ts', 'export const ring = 1;\n'],
     ['core/ring.ts', `// Role.\n// ${['TO', 'DO'].join('')}: later\n`],
     ['test/ring.test.ts', `// Role.\nit.${['sk', 'ip'].join('')}('x', () => undefined);\n`],
-  ])('refuses %s holding %j', (file, text) => {
+  ])('rejects %s containing %j', (file, text) => {
     expect(faultsOf(file, text)).toHaveLength(1);
   });
 

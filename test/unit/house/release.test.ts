@@ -1,4 +1,6 @@
-/** `npm run release -- --prepare`, run with the real Changesets on a copy of the files that it changes. */
+/**
+ * Tests `npm run release -- --prepare` with the real Changesets CLI, on a copy of the files that it changes.
+ */
 import { execFileSync } from 'node:child_process';
 import {
   cpSync,

@@ -1,4 +1,4 @@
-/** docs/settings.md names settings that there are, and the least that each takes. */
+/** Checks that docs/settings.md lists only existing settings, and documents the minimum of each limit. */
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import { expect, it } from '@jest/globals';
@@ -13,13 +13,13 @@ const page = readFileSync(path.resolve(import.meta.dirname, '../../../../docs/se
 const all = { ...launcherSettings, ...workerSettings, ...controllerSettings, ...kubernetesSettings };
 const flags = new Set(Object.keys(all).flatMap((key) => flagNames(key)));
 
-it('names settings that there are', () => {
+it('mentions only existing settings', () => {
   const named = [...page.matchAll(/`(--[a-z-]+)`/g)].map(([, flag = '']) => flag);
   expect(named.length).toBeGreaterThan(20);
   expect(named.filter((flag) => flag !== '--config' && !flags.has(flag))).toEqual([]);
 });
 
-it('tells the least of each limit that has one', () => {
+it('documents the minimum of each limit that has one', () => {
   for (const [key, setting] of Object.entries(limitSettings)) {
     const refusal = refusalOf(() => setting.parse('0'));
     const least = /at least ([\d.]+)(ms|s|KiB|MiB)?/.exec(refusal);

@@ -1,6 +1,6 @@
 /**
- * docs/what-is-deleted.md names every file that deletes or renames something that lasts, and what it names is
- * there.
+ * Checks that docs/what-is-deleted.md lists every source file that deletes or renames persistent data, and
+ * that everything it lists exists.
  */
 import { readFileSync, readdirSync } from 'node:fs';
 import path from 'node:path';
@@ -21,14 +21,14 @@ function quoted(pattern: RegExp): string[] {
   return [...page.matchAll(pattern)].map(([, name = '']) => name);
 }
 
-it('names every file that deletes something', () => {
+it('lists every source file that deletes data', () => {
   const named = new Set(quoted(/`([\w/-]+\.ts)`/g).map((name) => path.basename(name)));
   const deleting = sources.filter((name) => deletion.test(readFileSync(path.join(root, name), 'utf8')));
   expect(deleting.length).toBeGreaterThan(10);
   expect(deleting.filter((name) => !named.has(path.basename(name)))).toEqual([]);
 });
 
-it('names files and rules that are there', () => {
+it('mentions only existing files and safety rules', () => {
   const isThere = (name: string) => sources.some((source) => source === name || source.endsWith(`/${name}`));
   expect(quoted(/`([\w/-]+\.ts)`/g).filter((name) => !isThere(name))).toEqual([]);
   const rules = quoted(/`([a-z]+(?:-[a-z]+)+)`/g);

@@ -1,4 +1,7 @@
-/** The checkers of the real client's history detect reintroduced bugs. `--planted-bugs` covers all mutations. */
+/**
+ * Checks that the history checkers for the real client detect reintroduced bugs. `--planted-bugs` covers all
+ * mutations.
+ */
 import { expect, it } from '@jest/globals';
 import { runJob } from '../../simulation/batch.js';
 import type { MutationName } from '../../simulation/fault-parts.js';

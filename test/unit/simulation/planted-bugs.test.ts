@@ -22,8 +22,8 @@ class Any {
 
 const mutationNames = [...Object.keys(ruleTexts), ...clientMutations];
 
-describe('planted bugs', () => {
-  it('are found in the text of compiled files, comments left out', () => {
+describe('mutations', () => {
+  it('are located in compiled files, ignoring comments', () => {
     const places = placesIn('core/any.js', text).map(({ rule, name, position }) => [rule, name, position]);
     expect(places).toEqual([
       ['ack-after-durable', 'core/any first', 'core/any.js:4:12'],
@@ -33,7 +33,7 @@ describe('planted bugs', () => {
     ]);
   });
 
-  it('are there for every rule, each with a name of its own', () => {
+  it('exist for every safety rule and have unique names', () => {
     const bugs = findPlantedBugs();
     expect(new Set(bugs.map(({ rule }) => rule)).size).toBe(mutationNames.length);
     expect(
@@ -45,12 +45,12 @@ describe('planted bugs', () => {
     expect(new Set(bugs.map(nameOf)).size).toBe(bugs.length);
   });
 
-  it('leave each rule enforced nowhere, once', () => {
+  it('include exactly one per rule that disables it everywhere', () => {
     const rules = findPlantedBugs().filter(isWhole);
     expect(rules.map(({ rule }) => rule)).toEqual(mutationNames);
   });
 
-  it('break a rule where they were planted and nowhere else', () => {
+  it('disable a rule only at their own call site', () => {
     // A mutation is identified by its position in the transpiled code, so this runs outside Jest.
     const moduleUrl = (name: string) => JSON.stringify(new URL(name, import.meta.url).href);
     const code = `
@@ -72,7 +72,7 @@ describe('planted bugs', () => {
     ]);
   });
 
-  it('are all tried in as many days as there are shares', () => {
+  it('are each run exactly once over a full cycle of daily shards', () => {
     const bugs = findPlantedBugs();
     const tried = Array.from({ length: 12 }, (_, day) => shareOfDay(bugs, 12, 20_000 + day)).flat();
     expect(new Set(tried)).toEqual(new Set(bugs));

@@ -6,7 +6,7 @@ import { encode } from '../../../core/protocol/wire.js';
 import type { LocalReplicas } from '../../../node/ports.js';
 import { ChangeAnswers } from '../../../node/watch/change-answers.js';
 
-it('an answer fits a message, however much was missed, and all is told in the end', () => {
+it('keeps each response within the message size limit, and eventually returns all changes', () => {
   const entry = { epoch: 1, seq: 1, bytes: new Uint8Array(256 * 1024) };
   const readChanges = (_partition: number, _epoch: number, { after }: ChangesRead, done: unknown) =>
     (done as (outcome: ChangesOutcome) => void)({

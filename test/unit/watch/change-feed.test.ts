@@ -1,4 +1,4 @@
-/** The feed of one partition, whose questions are answered by the test, in whatever order. */
+/** Tests the change feed of one partition, whose requests the test completes in any order. */
 import { expect, it } from '@jest/globals';
 import type { ChangesPart, ChangesQuestion } from '../../../core/protocol/changes.js';
 import type { Version } from '../../../core/protocol/operation.js';

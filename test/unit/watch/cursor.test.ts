@@ -1,4 +1,4 @@
-/** Positions as a text that clients bring back. */
+/** Tests watch cursors, the text form of the log positions from which clients resume. */
 import { describe, expect, it } from '@jest/globals';
 import fc from 'fast-check';
 import { formatCursor, parseCursor } from '../../../node/watch/cursor.js';
@@ -16,7 +16,7 @@ const positions = fc
   .map((pairs) => new Map(pairs));
 
 describe('a cursor', () => {
-  it('comes back as it was', () => {
+  it('round-trips', () => {
     fc.assert(
       fc.property(positions, (given) => {
         const text = formatCursor('here', partitionCount, given);
@@ -25,7 +25,7 @@ describe('a cursor', () => {
     );
   });
 
-  it('of all partitions leaves out those that are empty', () => {
+  it('omits empty partitions when it covers all partitions', () => {
     const start = { epoch: 0, seq: 0 };
     const given = new Map(Array.from({ length: partitionCount }, (_, partition) => [partition, start]));
     given.set(9, { epoch: 493_341_936, seq: 3 });
@@ -34,7 +34,7 @@ describe('a cursor', () => {
     expect(parseCursor(text, 'here', partitionCount)).toEqual(given);
   });
 
-  it('is refused if it is of another cluster, another number of partitions, cut short or no cursor', () => {
+  it('is rejected if it is for another cluster or partition count, truncated or malformed', () => {
     const text = formatCursor('here', partitionCount, new Map([[1, { epoch: 300, seq: 5_000 }]]));
     expect(parseCursor(text, 'there', partitionCount)).toBe('elsewhere');
     expect(parseCursor(text, 'here', 128)).toBe('elsewhere');
@@ -43,7 +43,7 @@ describe('a cursor', () => {
     expect(parseCursor(`${text}AAAA`, 'here', partitionCount)).toBeNull();
   });
 
-  it('never breaks on whatever is sent as one', () => {
+  it('parses arbitrary input without throwing or yielding unsafe integers', () => {
     fc.assert(
       fc.property(fc.stringMatching(/^1\.[\w-]{0,60}$/), (text) => {
         const parsed = parseCursor(text, 'here', partitionCount);

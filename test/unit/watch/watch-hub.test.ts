@@ -5,7 +5,7 @@ import { OneWorker } from './one-worker.js';
 
 const request = { watched: [{ text: '', isPrefix: true }], partitions: [0], since: null };
 
-it('those who begin anew after a log was replaced are told so once', () => {
+it('notifies each watcher only once that the log was replaced, even if it resubscribes', () => {
   const worker = new OneWorker();
   let [gone, live] = [0, 0];
   const begin = () => {
@@ -30,7 +30,7 @@ it('those who begin anew after a log was replaced are told so once', () => {
   expect({ live, gone }).toEqual({ live: 4, gone: 2 });
 });
 
-it('all who watch alike share their positions, so that a cursor is written once', () => {
+it('shares positions between identical watches, so that their cursor is encoded once', () => {
   const worker = new OneWorker();
   const sink: WatchSink = {
     changes: () => true,
@@ -47,7 +47,7 @@ it('all who watch alike share their positions, so that a cursor is written once'
   expect(formatCursor('store', 1, first ?? new Map())).not.toBe(formatCursor('other', 1, first ?? new Map()));
 });
 
-it('a partition that is out of reach ends the watches of its own keys alone', () => {
+it('terminates only the watches that include an unreachable partition', () => {
   const worker = new OneWorker();
   const ended: string[] = [];
   for (const [name, watched] of Object.entries({ first: [0], second: [1], both: [0, 1] })) {
@@ -62,7 +62,7 @@ it('a partition that is out of reach ends the watches of its own keys alone', ()
   expect(ended).toEqual(['second', 'both']);
 });
 
-it('one who polls goes on with the feed that is there, which ends once nobody comes back', () => {
+it('reuses the feed across polls, and closes it once polling stops', () => {
   const worker = new OneWorker();
   const sink = { changes: () => true, live: () => true, ended: () => undefined, gone: () => undefined };
   const poll = () => {
@@ -99,7 +99,7 @@ it('stops reading the log while a backlog is waiting for delivery', () => {
 it.each([
   [100, 100],
   [1024 * 1024, 2],
-])('with values of %i bytes a turn tells %i watchers of a change', (valueBytes, perTurn) => {
+])('with values of %i bytes, notifies %i watchers per event loop iteration', (valueBytes, perTurn) => {
   const worker = new OneWorker();
   let told = 0;
   const changes = () => (told += 1) > 0;
