@@ -84,5 +84,10 @@ export const callFaultProfiles: Partial<Record<MutationName, FaultProfile>> = {
   'lock-counts-from-request': pausedLockHolders,
   'lock-checks-wall-clock': pausedLockHolders,
   'list-joins-memory': listings,
-  'cut-partitions-bound-the-page': listings,
+  // Several workers have more keys than fit in their part of a page.
+  'cut-partitions-bound-the-page': (profile) => {
+    listings(profile);
+    Object.assign(profile.clients, { keys: 40, valueBytes: 1_000 });
+    profile.applications.thresholds = { listingResponseBytes: 1 };
+  },
 };
