@@ -57,7 +57,7 @@ describe('targets', () => {
     expect(against([250], [100])[0]?.strict?.verdict).toBe('aim met');
   });
 
-  it('are evaluated separately for like clients, equal servers and the best setup of the other system', () => {
+  it('are evaluated separately for like clients, equal servers and the best competing setup', () => {
     const [target] = judge(
       comparisonOf([
         row('kvorum', 'put-256', 64, figures(160)),

@@ -1,4 +1,4 @@
-/** Each checker of the workloads accepts a correct history and rejects a nearly identical one with an anomaly. */
+/** Checks that each workload checker accepts a correct history and rejects a similar one with an anomaly. */
 import { describe, expect, it } from '@jest/globals';
 import { findViolations } from '../../workloads/checkers/index.js';
 import { History } from '../../workloads/history.js';

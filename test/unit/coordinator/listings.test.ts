@@ -1,6 +1,6 @@
 /**
- * Tests key listing across workers: regardless of where keys are stored and of concurrent partition moves,
- * the concatenated pages equal the sorted list of keys.
+ * Tests key listing across workers: regardless of where keys are stored, the concatenated pages equal the
+ * sorted list of keys.
  */
 import { describe, expect, it } from '@jest/globals';
 import fc from 'fast-check';
