@@ -1,4 +1,6 @@
-/** Tokens and rules at the interface of one worker: who gets in, what is said to others, and what ends. */
+/**
+ * Tests authentication and authorization in one worker's API: accepted tokens, error messages and revocation.
+ */
 import { afterEach, beforeEach, describe, expect, it } from '@jest/globals';
 import { AccessGate } from '../../../node/api/access/access-gate.js';
 import type { Grant } from '../../../platform/access/access-document.js';
@@ -40,8 +42,8 @@ afterEach(() => api.stop());
 
 const get = (path: string, headers: Record<string, string> = {}) => api.fetch(path, { headers });
 
-describe('a store with rules', () => {
-  it('asks who you are, and says how to tell', async () => {
+describe('a worker with access control', () => {
+  it('rejects a request without a valid token and explains how to get one', async () => {
     for (const headers of [{}, { Authorization: 'Basic eDp5' }, bearer(stranger), bearer('kv_short')]) {
       const response = await get('/v1/kv/shop%2F1', headers);
       expect(response.headers.get('WWW-Authenticate')).toBe('Bearer');
@@ -51,7 +53,7 @@ describe('a store with rules', () => {
     }
   });
 
-  it('says whom it takes you for, and what is missing', async () => {
+  it('names the authenticated identity and the missing permission', async () => {
     const [path, headers] = ['/v1/kv/shopping', bearer(shop)];
     const problem = await problemIn(
       'PUT',
@@ -68,14 +70,17 @@ describe('a store with rules', () => {
     expect(api.store.writes).toEqual([]);
   });
 
-  it.each(['shop%2F..%2Fsecret', 'shop/../secret'])('takes %s for the key that it is', async (key) => {
-    const text = (token: string) =>
-      `GET /v1/kv/${key} HTTP/1.1\r\nHost: x\r\nAuthorization: Bearer ${token}\r\n`;
-    expect(await api.raw(`${text(shop)}Connection: close\r\n\r\n`)).toContain('404 Not Found');
-    expect(api.store.reads.map((read) => Buffer.from(read.key).toString())).toEqual(['shop/../secret']);
-  });
+  it.each(['shop%2F..%2Fsecret', 'shop/../secret'])(
+    'treats %s as a literal key, without path normalization',
+    async (key) => {
+      const text = (token: string) =>
+        `GET /v1/kv/${key} HTTP/1.1\r\nHost: x\r\nAuthorization: Bearer ${token}\r\n`;
+      expect(await api.raw(`${text(shop)}Connection: close\r\n\r\n`)).toContain('404 Not Found');
+      expect(api.store.reads.map((read) => Buffer.from(read.key).toString())).toEqual(['shop/../secret']);
+    },
+  );
 
-  it('refuses two fields that say who you are, wherever they go', async () => {
+  it('rejects duplicate Authorization headers on every route', async () => {
     for (const path of ['/v1/kv/shop/1', '/v1/status', '/v1/whoami']) {
       const fields = [shop, shop].map((token) => `Authorization: Bearer ${token}\r\n`).join('');
       const reply = await api.raw(`GET ${path} HTTP/1.1\r\nHost: x\r\n${fields}Connection: close\r\n\r\n`);
@@ -83,7 +88,7 @@ describe('a store with rules', () => {
     }
   });
 
-  it('answers what has no key in it without asking, and nothing else', async () => {
+  it('serves only the endpoints without key data unauthenticated', async () => {
     const paths = ['/', '/livez', '/readyz', '/startupz', '/metrics', '/openapi.json', '/openapi-3.0.json'];
     for (const path of paths) expect([path, (await get(path)).status]).toEqual([path, 200]);
     const others = ['/v1/status', '/v1/ring', '/v1/activity', '/v1/explain/a', '/v1/whoami'];
@@ -97,7 +102,7 @@ describe('a store with rules', () => {
       expect((await api.fetch(path, { method, body: '[]' })).status).toBe(401);
   });
 
-  it('lets processes of the cluster see how a worker is, and no key', async () => {
+  it("lets cluster processes read a worker's status, but no keys", async () => {
     const own = ownAuthorization(keys);
     expect((await get('/v1/activity', own)).status).toBe(200);
     expect((await get('/v1/explain/a', { ...own, 'Kvorum-Own-View': 'true' })).status).toBe(200);
@@ -105,7 +110,7 @@ describe('a store with rules', () => {
       expect((await get(path, own)).status).toBe(403);
   });
 
-  it('tells you who you are', async () => {
+  it("returns the caller's identity and rules from whoami", async () => {
     const response = await get('/v1/whoami', bearer(reader));
     const text = new TextDecoder().decode(await checkReply('GET', '/v1/whoami', response));
     expect(JSON.parse(text)).toEqual({
@@ -115,7 +120,7 @@ describe('a store with rules', () => {
     });
   });
 
-  it('imports only rows that are allowed, and nothing where one is not', async () => {
+  it('rejects a whole import if one row is not permitted', async () => {
     const rows = ['shop/1', 'other'].map((key) => JSON.stringify({ key, value: 'x' })).join('\n');
     const init = { method: 'PUT', body: rows, headers: bearer(shop) };
     const problem = await problemIn('PUT', '/v1/import', await api.fetch('/v1/import?partial=true', init));
@@ -125,14 +130,14 @@ describe('a store with rules', () => {
   });
 });
 
-it('a worker that does not know the rules lets nobody in', async () => {
+it('a worker without an access policy rejects all requests', async () => {
   const closed = await new RunningApi({}, { gate: new AccessGate({ isOwn: () => true, audit }) }).start();
   const problem = await problemIn('GET', kvPath, await closed.fetch('/v1/kv/a', { headers: bearer(shop) }));
   expect(problem).toMatchObject({ status: 503, code: 'access-unknown', retryable: true });
   await closed.stop();
 });
 
-describe('once a right is taken away', () => {
+describe('permission revocation', () => {
   const revoke = () => gate.adopt(rulesOfFile(grants.filter(({ name }) => name === 'readers')));
   const until = async (condition: () => boolean) => {
     while (!condition()) await new Promise((resolve) => setTimeout(resolve, 5));
@@ -145,7 +150,7 @@ describe('once a right is taken away', () => {
     return watch;
   };
 
-  it('a watch ends', async () => {
+  it('closes an open watch', async () => {
     const asked = get('/v1/watch?prefix=shop/', bearer(shop));
     const watch = await watching();
     watch.sink.live();
@@ -155,7 +160,7 @@ describe('once a right is taken away', () => {
     expect(watch.isStopped).toBe(true);
   });
 
-  it('a watch that had nothing to tell yet does not begin', async () => {
+  it('rejects a watch that has not sent its response headers yet', async () => {
     const asked = get('/v1/watch?prefix=shop/', bearer(shop));
     const watch = await watching();
     revoke();
@@ -164,7 +169,7 @@ describe('once a right is taken away', () => {
     expect(watch.isStopped).toBe(true);
   });
 
-  it('a question for changes is answered', async () => {
+  it('completes a pending long poll with no changes', async () => {
     const asked = get('/v1/watch?prefix=shop/&wait=60', bearer(shop));
     const watch = await watching();
     watch.sink.live();
@@ -173,7 +178,7 @@ describe('once a right is taken away', () => {
     expect(watch.isStopped).toBe(true);
   });
 
-  it('nobody waits for a job any more', async () => {
+  it('completes a pending job claim without a job', async () => {
     const headers = bearer(shop);
     const asked = api.fetch('/v1/claim?prefix=%7Bshop%7D/&ttl=60&wait=60', { method: 'POST', headers });
     const watch = await watching();
@@ -192,17 +197,20 @@ describe('once a right is taken away', () => {
     api.store.release();
   });
 
-  it.each(['shop%2F1?wait=60', 'shop%2F1?ttl=5&wait=60'])('%s waits no longer', async (path) => {
-    const isLock = path.includes('ttl');
-    await api.put('shop%2F1', 'taken', bearer(shop));
-    const tag = isLock ? '*' : '"3-1"';
-    const init = { method: isLock ? 'PUT' : 'GET', body: isLock ? 'mine' : null };
-    const headers = { ...bearer(shop), 'If-None-Match': tag };
-    const waiting = api.fetch(`/v1/kv/${path}`, { ...init, headers });
-    await until(() => api.store.watches.length > 0);
-    revoke();
-    expect((await waiting).status).toBe(isLock ? 412 : 304);
-    expect(api.store.watches.map(({ isStopped }) => isStopped)).toEqual([true]);
-    expect((await get('/v1/kv/shop%2F1', bearer(shop))).status).toBe(401);
-  });
+  it.each(['shop%2F1?wait=60', 'shop%2F1?ttl=5&wait=60'])(
+    'completes the blocking request %s',
+    async (path) => {
+      const isLock = path.includes('ttl');
+      await api.put('shop%2F1', 'taken', bearer(shop));
+      const tag = isLock ? '*' : '"3-1"';
+      const init = { method: isLock ? 'PUT' : 'GET', body: isLock ? 'mine' : null };
+      const headers = { ...bearer(shop), 'If-None-Match': tag };
+      const waiting = api.fetch(`/v1/kv/${path}`, { ...init, headers });
+      await until(() => api.store.watches.length > 0);
+      revoke();
+      expect((await waiting).status).toBe(isLock ? 412 : 304);
+      expect(api.store.watches.map(({ isStopped }) => isStopped)).toEqual([true]);
+      expect((await get('/v1/kv/shop%2F1', bearer(shop))).status).toBe(401);
+    },
+  );
 });

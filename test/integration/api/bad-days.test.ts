@@ -1,5 +1,6 @@
 /**
- * What a client is told when the cluster cannot do what it asks: what was applied, and whether to try again.
+ * Tests the error responses for requests that the cluster cannot serve: what was applied, and whether to
+ * retry.
  */
 import { afterEach, beforeEach, describe, expect, it } from '@jest/globals';
 import type { NotAppliedReason } from '../../../core/protocol/operation.js';
@@ -22,7 +23,7 @@ describe('a write that was not applied', () => {
     ['overloaded', 429, 'overloaded', '1'],
     ['full', 507, 'disk-full', '1'],
     ['idempotencyConflict', 422, 'idempotency-key-reused', null],
-  ])('because of %s is %d', async (reason, status, code, retryAfter) => {
+  ])('because of %s returns %d', async (reason, status, code, retryAfter) => {
     api.store.refusal = reason;
     for (const method of ['PUT', 'DELETE']) {
       const response = await api.fetch('/v1/kv/a', { method, body: method === 'PUT' ? 'x' : null });
@@ -35,7 +36,7 @@ describe('a write that was not applied', () => {
 });
 
 describe('a write whose outcome is unknown', () => {
-  it('is 504 and says what can be done', async () => {
+  it('returns 504 and explains that it may have been applied', async () => {
     api.store.refusal = 'unknown';
     for (const method of ['PUT', 'DELETE']) {
       const response = await api.fetch('/v1/kv/a', { method, body: method === 'PUT' ? 'x' : null });
@@ -49,7 +50,7 @@ describe('a write whose outcome is unknown', () => {
 });
 
 describe('a request', () => {
-  it('that failed is found in the log under the name that the client was told', async () => {
+  it('that fails is logged with the request ID that the client receives', async () => {
     api.store.refusal = 'noQuorum';
     const response = await api.fetch('/v1/kv/a', { method: 'PUT', body: 'x' });
     const requestId = response.headers.get('X-Request-Id') ?? '';
@@ -60,7 +61,7 @@ describe('a request', () => {
   });
 
   it.each(['/v1/kv/a', '/v1/status', '/nowhere', '/v1/kv/'])(
-    'to %s that the client has named keeps its name',
+    'to %s echoes a valid request ID from the client',
     async (path) => {
       const named = await api.fetch(path, { headers: { 'X-Request-Id': 'order-4711' } });
       expect(named.headers.get('X-Request-Id')).toBe('order-4711');
@@ -73,12 +74,12 @@ describe('a request', () => {
   );
 });
 
-describe('a read that cannot be answered', () => {
+describe('a read that cannot be served', () => {
   it.each<[NotAppliedReason, number]>([
     ['noQuorum', 503],
     ['unavailable', 503],
     ['overloaded', 429],
-  ])('because of %s is %d', async (reason, status) => {
+  ])('because of %s returns %d', async (reason, status) => {
     api.store.refusal = reason;
     const response = await api.fetch('/v1/kv/a');
     expect(await problemIn('GET', kvPath, response)).toMatchObject({ status, retryable: true });

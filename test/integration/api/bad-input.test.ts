@@ -1,7 +1,4 @@
-/**
- * Everything that a client can get wrong: a clear answer, nothing applied, and the next client is served as
- * before.
- */
+/** Tests invalid requests: each gets a clear error, applies nothing, and does not affect the next client. */
 import { afterAll, afterEach, beforeAll, describe, expect, it } from '@jest/globals';
 import { kvPath, problemIn } from './contract.js';
 import { RunningApi } from './running-api.js';
@@ -21,7 +18,7 @@ afterEach(async () => {
   api.store.rows.clear();
 });
 
-/** Status and problem of what came back on a raw connection. */
+/** Parses the status, error code and head of a raw HTTP response. */
 function parseReply(reply: string): { status: number; code: string; head: string } {
   const [head = '', body = ''] = reply.split('\r\n\r\n', 2);
   const status = Number(head.slice('HTTP/1.1 '.length, 12));
@@ -42,7 +39,7 @@ describe('keys', () => {
     ['not UTF-8', '%ff%fe'],
     ['overlong UTF-8', '%c0%af'],
     ['with a zero byte', 'a%00b'],
-  ])('that are %s are refused for every method', async (_name, key) => {
+  ])('that are %s are rejected for every method', async (_name, key) => {
     for (const method of ['GET', 'HEAD', 'PUT', 'DELETE']) {
       const reply = await api.raw(
         `${method} /v1/kv/${key} HTTP/1.1\r\nHost: x\r\nConnection: close\r\nContent-Length: 0\r\n\r\n`,
@@ -52,7 +49,7 @@ describe('keys', () => {
     }
   });
 
-  it('are refused without harm to the connection, where no body follows', async () => {
+  it('are rejected without closing the connection if there is no body', async () => {
     const connection = api.connect();
     connection.send(
       'GET /v1/kv/ HTTP/1.1\r\nHost: x\r\n\r\n' +
@@ -78,7 +75,7 @@ describe('a key in the query', () => {
     ['/v1/kv?key=%00', 'zero byte'],
     ['/v1/kv?key=a#b', '#'],
     [`/v1/kv?key=${'k'.repeat(1_025)}`, '1025 bytes'],
-  ])('%s is refused for every method', async (target, why) => {
+  ])('%s is rejected for every method', async (target, why) => {
     for (const method of ['GET', 'HEAD', 'PUT', 'DELETE']) {
       const reply = await api.raw(
         `${method} ${target} HTTP/1.1\r\nHost: x\r\nConnection: close\r\nContent-Length: 0\r\n\r\n`,
@@ -88,7 +85,7 @@ describe('a key in the query', () => {
     }
   });
 
-  it('is none for a method that it does not take', async () => {
+  it('returns 405 for an unsupported method', async () => {
     const response = await api.fetch('/v1/kv?key=a', { method: 'PATCH' });
     expect(response.headers.get('Allow')).toBe('GET, HEAD, PUT, POST, DELETE');
     expect(await problemIn('PATCH', '/v1/kv', response)).toMatchObject({ status: 405 });
@@ -96,7 +93,7 @@ describe('a key in the query', () => {
 });
 
 describe('methods and paths', () => {
-  it.each(['PATCH', 'OPTIONS', 'TRACEX'])('%s is told what is allowed', async (method) => {
+  it.each(['PATCH', 'OPTIONS', 'TRACEX'])('%s returns 405 with the allowed methods', async (method) => {
     const response = await api.fetch('/v1/kv/a', { method });
     expect(response.headers.get('Allow')).toBe('GET, HEAD, PUT, POST, DELETE');
     expect(await problemIn(method, kvPath, response)).toMatchObject({
@@ -106,20 +103,20 @@ describe('methods and paths', () => {
   });
 
   it.each(['/v1', '/v2/kv/a', '/V1/kv/a', '//v1/kv/a', '/v1/kvx/a', '/v1/status/', '/favicon.ico'])(
-    '%s is not there',
+    '%s returns 404',
     async (path) => {
       const reply = parseReply(await api.raw(`GET ${path} HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n`));
       expect(reply).toMatchObject({ status: 404, code: 'unknown-path' });
     },
   );
 
-  it('CONNECT is refused', async () => {
+  it('CONNECT is rejected', async () => {
     const reply = parseReply(await api.raw('CONNECT host:80 HTTP/1.1\r\nHost: host:80\r\n\r\n'));
     expect(reply).toMatchObject({ status: 405, code: 'method-not-allowed' });
   });
 });
 
-describe('queries', () => {
+describe('query parameters', () => {
   it.each([
     ['GET', '?foo=1&ttl=2', 'unknown-parameter', '"foo", "ttl"'],
     ['PUT', '?consistency=eventual', 'unknown-parameter', '"consistency"'],
@@ -129,7 +126,7 @@ describe('queries', () => {
     ['GET', '?atLeast=', 'malformed-query', 'atLeast'],
     ['GET', '?atLeast=1', 'malformed-query', 'atLeast'],
     ['GET', '?atLeast=%zz', 'malformed-query', 'percent'],
-  ])('%s %s is refused as %s', async (method, query, code, named) => {
+  ])('%s %s is rejected as %s', async (method, query, code, named) => {
     const body = method === 'PUT' ? 'x' : null;
     const response = await api.fetch(`/v1/kv/a${query}`, { method, body });
     const problem = await problemIn(method, kvPath, response);
@@ -137,7 +134,7 @@ describe('queries', () => {
     expect(problem.detail).toContain(named);
   });
 
-  it('are refused elsewhere too', async () => {
+  it('are validated on status endpoints too', async () => {
     expect(await problemIn('GET', '/v1/status', await api.fetch('/v1/status?x=1'))).toMatchObject({
       status: 400,
       code: 'unknown-parameter',
@@ -158,19 +155,19 @@ describe('header fields', () => {
     ['PUT', { 'Content-Type': `text/${'x'.repeat(255)}` }, 415, 'unsupported-media-type'],
     ['PUT', { 'Content-Type': 'text/plain; x="é"' }, 415, 'unsupported-media-type'],
     ['PUT', { 'Content-Encoding': 'gzip' }, 415, 'unsupported-media-type'],
-  ])('%s with %j is refused', async (method, headers, status, code) => {
+  ])('%s with %j is rejected', async (method, headers, status, code) => {
     const response = await api.fetch('/v1/kv/a', { method, headers, body: method === 'PUT' ? 'x' : null });
     expect(await problemIn(method, kvPath, response)).toMatchObject({ status, code, applied: 'nothing' });
   });
 
-  it('given twice are refused', async () => {
+  it('are rejected when duplicated', async () => {
     const reply = await api.raw(
       rawPut('Idempotency-Key: a\r\nIdempotency-Key: b\r\nContent-Length: 1\r\n', 'x'),
     );
     expect(parseReply(reply)).toMatchObject({ status: 400, code: 'malformed-header' });
   });
 
-  it('of more than 64 are too many', async () => {
+  it('are rejected when there are more than 64', async () => {
     const fields = Array.from({ length: 100 }, (_, index) => `X-${index}: y\r\n`).join('');
     expect(parseReply(await api.raw(rawPut(`${fields}Content-Length: 0\r\n`)))).toMatchObject({
       status: 431,
@@ -178,7 +175,7 @@ describe('header fields', () => {
     });
   });
 
-  it('of more than 16 KiB are too large, also while they come', async () => {
+  it('are rejected above 16 KiB, even before they are complete', async () => {
     const field = `X: ${'y'.repeat(20_000)}\r\n`;
     expect(parseReply(await api.raw(rawPut(field)))).toMatchObject({ status: 431 });
     const unended = parseReply(await api.raw(`GET /v1/kv/a HTTP/1.1\r\nHost: x\r\nX: ${'y'.repeat(20_000)}`));
@@ -189,7 +186,7 @@ describe('header fields', () => {
 });
 
 describe('bodies', () => {
-  it('over the limit are refused before they are read', async () => {
+  it('over the limit are rejected before they are read', async () => {
     const connection = api.connect();
     connection.send(rawPut('Content-Length: 100001\r\n'));
     const reply = parseReply(await connection.untilClosed());
@@ -197,18 +194,18 @@ describe('bodies', () => {
     expect(reply.head).toContain('Connection: close');
   });
 
-  it('over the limit in chunks are refused at the chunk that goes beyond', async () => {
+  it('with chunked encoding are rejected at the chunk that exceeds the limit', async () => {
     const chunk = `8000\r\n${'x'.repeat(0x8000)}\r\n`;
     const reply = await api.raw(rawPut('Transfer-Encoding: chunked\r\n', chunk.repeat(3) + '8000\r\n'));
     expect(parseReply(reply)).toMatchObject({ status: 413, code: 'value-too-large' });
   });
 
-  it('over the limit get their answer though the client sends on', async () => {
+  it('over the limit get an error response even though the client keeps sending', async () => {
     const response = await api.put('a', 'x'.repeat(3_000_000));
     expect(await problemIn('PUT', kvPath, response)).toMatchObject({ status: 413, applied: 'nothing' });
   });
 
-  it('without a length are refused', async () => {
+  it('without a length are rejected', async () => {
     expect(parseReply(await api.raw(rawPut('')))).toMatchObject({ status: 411, code: 'length-required' });
   });
 
@@ -219,17 +216,17 @@ describe('bodies', () => {
     ['Content-Length: 5\r\nTransfer-Encoding: chunked\r\n', 400],
     ['Transfer-Encoding: gzip\r\n', 501],
     ['Expect: the unexpected\r\nContent-Length: 5\r\n', 417],
-  ])('that are described as %j are refused', async (fields, status) => {
+  ])('with the headers %j are rejected', async (fields, status) => {
     expect(parseReply(await api.raw(rawPut(fields, 'hello'))).status).toBe(status);
   });
 
-  it.each(['GET', 'HEAD', 'DELETE'])('with %s are refused', async (method) => {
+  it.each(['GET', 'HEAD', 'DELETE'])('with %s are rejected', async (method) => {
     const reply = await api.raw(`${method} /v1/kv/a HTTP/1.1\r\nHost: x\r\nContent-Length: 5\r\n\r\nhello`);
     expect(parseReply(reply)).toMatchObject({ status: 400 });
     expect(parseReply(reply).head).toContain('Connection: close');
   });
 
-  it('shorter than announced are not applied: the client ends', async () => {
+  it('shorter than their Content-Length are rejected when the client closes', async () => {
     const connection = api.connect();
     connection.send(rawPut('Content-Length: 50\r\n', 'short'));
     connection.socket.end();
@@ -239,14 +236,14 @@ describe('bodies', () => {
     });
   });
 
-  it('shorter than announced are not applied: the client waits', async () => {
+  it('shorter than their Content-Length time out when the client stalls', async () => {
     expect(parseReply(await api.raw(rawPut('Content-Length: 50\r\n', 'short')))).toMatchObject({
       status: 408,
       code: 'request-timeout',
     });
   });
 
-  it('that drip in are cut off, however lively they are', async () => {
+  it('time out even if bytes keep trickling in', async () => {
     const connection = api.connect();
     connection.send(rawPut('Content-Length: 50000\r\n'));
     const drip = setInterval(() => connection.send('x'), 20);
@@ -255,7 +252,7 @@ describe('bodies', () => {
     expect(reply).toMatchObject({ status: 408, code: 'request-timeout' });
   });
 
-  it('that drip in as heads are cut off too', async () => {
+  it('have the same protection as headers, which time out when they trickle in', async () => {
     const connection = api.connect();
     connection.send('GET /v1/kv/a HTTP/1.1\r\nHost: x\r\n');
     const drip = setInterval(() => connection.send('X: y\r\n'), 20);
@@ -265,7 +262,7 @@ describe('bodies', () => {
   });
 
   it.each(['zz\r\n', '5\r\nhelloX\r\n', '5\nhello\r\n', '0\r\nbroken trailer\r\n\r\n'])(
-    'in malformed chunks are refused: %j',
+    'in malformed chunks are rejected: %j',
     async (chunks) => {
       const reply = await api.raw(rawPut('Transfer-Encoding: chunked\r\n', chunks));
       expect(parseReply(reply)).toMatchObject({ status: 400, code: 'malformed-request' });
@@ -273,7 +270,7 @@ describe('bodies', () => {
   );
 });
 
-describe('what is not HTTP', () => {
+describe('invalid HTTP', () => {
   it.each([
     '\u0016\u0003\u0001\u0002\u0000',
     'hello\n',
@@ -284,16 +281,16 @@ describe('what is not HTTP', () => {
     'GET /v1/kv/a HTTP/1.1\r\nHost: x\r\n folded\r\n\r\n',
     'PUT /v1/kv/a b HTTP/1.1\r\nHost: x\r\nContent-Length: 0\r\n\r\n',
     'GET /livez HTTP/1.1\r\nHost: x\r\nBad Header: y\r\n\r\n',
-  ])('is told so: %j', async (bytes) => {
+  ])('returns 400: %j', async (bytes) => {
     expect(parseReply(await api.raw(bytes))).toMatchObject({ status: 400, code: 'malformed-request' });
   });
 
-  it('is told so in another version', async () => {
+  it('returns 505 for an unsupported HTTP version', async () => {
     const reply = await api.raw('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n');
     expect(parseReply(reply)).toMatchObject({ status: 505, code: 'unsupported-version' });
   });
 
-  it('is not waited for when it ends halfway', async () => {
+  it('returns 400 immediately for a truncated request line', async () => {
     const connection = api.connect();
     connection.send('GET /v1/kv/a HTT');
     connection.socket.end();

@@ -1,4 +1,6 @@
-/** What pages of other sites can do with a worker that their reader's browser reaches: nothing. */
+/**
+ * Tests that a worker rejects cross-origin browser requests and DNS rebinding, except from allowed origins.
+ */
 import { request } from 'node:http';
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals';
 import { RunningApi } from './running-api.js';
@@ -33,7 +35,7 @@ function ask(method: string, path: string, headers: Record<string, string>, aske
 const here = () => `localhost:${api.port}`;
 const key = '/v1/kv/secret';
 
-describe('a browser', () => {
+describe('a browser request', () => {
   const refused: [string, string, Record<string, string>][] = [
     ['PUT', key, { Host: 'x', Origin: 'http://evil.test' }],
     ['PUT', key, { Origin: 'null' }],
@@ -45,7 +47,7 @@ describe('a browser', () => {
     ['GET', '/v1/status', { Host: 'rebound.evil.test' }],
     ['GET', '/metrics', { Origin: 'https://evil.test' }],
   ];
-  it.each(refused)('is refused %s %s with %j', async (method, path, headers) => {
+  it.each(refused)('%s %s with %j is rejected', async (method, path, headers) => {
     const { status, body } = await ask(method, path, { Host: here(), ...headers });
     expect(status).toBe(403);
     expect(JSON.parse(body)).toMatchObject({ code: 'foreign-page', applied: 'nothing' });
@@ -59,13 +61,13 @@ describe('a browser', () => {
     ['by an IPv6 address', { Host: '[::1]:7401' }],
     ['by a name that is allowed', { Host: 'Store.Test:80' }],
   ];
-  it.each(answered)('is answered %s', async (_how, headers) => {
+  it.each(answered)('%s is served', async (_how, headers) => {
     const { status, headers: fields } = await ask('GET', key, { Host: here(), ...headers });
     expect(status).toBe(200);
     expect(fields['cross-origin-resource-policy']).toBe('same-origin');
   });
 
-  it('may write from a page of this server', async () => {
+  it('can write from a same-origin page', async () => {
     const { status } = await ask('PUT', '/v1/kv/own', { Host: here(), Origin: `http://${here()}` });
     expect(status).toBe(201);
   });
@@ -83,7 +85,7 @@ describe('pages of an allowed origin', () => {
     ['/v1/kv?key=a', 'GET, HEAD, PUT, POST, DELETE'],
     ['/v1/kv/a', 'GET, HEAD, PUT, POST, DELETE'],
     ['/v1/status', 'GET, HEAD'],
-  ])('may ask %s by %s', async (path, methods) => {
+  ])('get a preflight response for %s that allows %s', async (path, methods) => {
     const asking = { Origin: page, 'Access-Control-Request-Method': 'GET', 'Sec-Fetch-Site': 'cross-site' };
     const { status, headers, body } = await ask('OPTIONS', path, asking, open);
     expect([status, body]).toEqual([204, '']);
@@ -94,7 +96,7 @@ describe('pages of an allowed origin', () => {
     });
   });
 
-  it('may read every reply and its headers, errors too', async () => {
+  it('can read every response and its headers, including errors', async () => {
     const shared = {
       'access-control-allow-origin': page,
       'access-control-expose-headers': '*',
@@ -114,7 +116,7 @@ describe('pages of an allowed origin', () => {
     }
   });
 
-  it('are alone in that', async () => {
+  it('are the only ones that get cross-origin access', async () => {
     for (const method of ['OPTIONS', 'PUT', 'GET']) {
       const answer = await ask(method, '/v1/kv/a', { Origin: 'https://app.test.evil' }, open);
       expect([answer.status, answer.headers['access-control-allow-origin']]).toEqual([403, undefined]);

@@ -1,4 +1,7 @@
-/** Connections as such: kept, pipelined, handed over, half closed, slow, and ended in order. */
+/**
+ * Tests HTTP connection handling: keep-alive, pipelining, half-close, slow clients, limits and graceful
+ * shutdown.
+ */
 import { afterEach, beforeEach, describe, expect, it } from '@jest/globals';
 import { RunningApi } from './running-api.js';
 
@@ -21,8 +24,8 @@ const bodies = (received: string) =>
 const statuses = (received: string) =>
   [...received.matchAll(/HTTP\/1\.1 (\d+)/g)].map((match) => Number(match[1]));
 
-describe('one connection', () => {
-  it('serves many requests, sent at once, in their order', async () => {
+describe('a single connection', () => {
+  it('serves pipelined requests in order', async () => {
     const requests = [
       put('/v1/kv/a', 'one'),
       get('/v1/kv/a'),
@@ -39,7 +42,7 @@ describe('one connection', () => {
     expect(bodies(received).filter((body) => !body.startsWith('{'))).toEqual(['one', 'two', '', '', 'three']);
   });
 
-  it('reads requests in any pieces', async () => {
+  it('parses requests that arrive one byte at a time', async () => {
     const connection = api.connect();
     const chunked =
       'PUT /v1/kv/c HTTP/1.1\r\nHost: x\r\nTransfer-Encoding: chunked\r\n\r\n' +
@@ -53,7 +56,7 @@ describe('one connection', () => {
     expect(bodies(received).slice(2)).toEqual(['hello', 'abcde']);
   });
 
-  it('keeps its pieces apart from those of others', async () => {
+  it('keeps its partial input separate from that of other connections', async () => {
     const names = ['a', 'b', 'c', 'd'];
     const clients = names.map((name) => ({
       connection: api.connect(),
@@ -67,7 +70,7 @@ describe('one connection', () => {
       expect(bodies(await connection.untilClosed())[1]).toBe(names[index]?.repeat(40));
   });
 
-  it('does not perform the next request before the last one is answered', async () => {
+  it('does not start a pipelined request before the previous one has a response', async () => {
     api.store.held = [];
     const connection = api.connect();
     connection.send(put('/v1/kv/a', 'one') + put('/v1/kv/a', 'two') + get('/v1/kv/a', last));
@@ -78,7 +81,7 @@ describe('one connection', () => {
     expect(bodies(await connection.untilClosed())[2]).toBe('two');
   });
 
-  it('holds only so much of what is sent ahead, and forgets none of it', async () => {
+  it('applies backpressure to pipelined requests without dropping any', async () => {
     api.store.held = [];
     const connection = api.connect();
     const count = 5_000;
@@ -92,7 +95,7 @@ describe('one connection', () => {
     expect(api.store.rows.size).toBe(count);
   });
 
-  it('is told to go on before it sends a body, or why not', async () => {
+  it('responds to Expect: 100-continue with 100 or an error', async () => {
     const connection = api.connect();
     connection.send('PUT /v1/kv/a HTTP/1.1\r\nHost: x\r\nExpect: 100-continue\r\nContent-Length: 2\r\n\r\n');
     expect(await connection.untilReceived('\r\n\r\n')).toBe('HTTP/1.1 100 Continue\r\n\r\n');
@@ -104,7 +107,7 @@ describe('one connection', () => {
     expect(statuses(refused)).toEqual([413]);
   });
 
-  it('takes keys and everything else in any order', async () => {
+  it('serves data and status requests, and closes after a status request', async () => {
     const connection = api.connect();
     connection.send(put('/v1/kv/a', 'one') + get('/livez'));
     const received = await connection.untilClosed();
@@ -115,7 +118,7 @@ describe('one connection', () => {
     expect(other).toContain('Connection: close');
   });
 
-  it('serves a client that closes its half after asking', async () => {
+  it('serves a client that half-closes after sending its requests', async () => {
     const connection = api.connect();
     connection.send(put('/v1/kv/a', 'one') + get('/v1/kv/a'));
     connection.socket.end();
@@ -123,27 +126,27 @@ describe('one connection', () => {
     expect(statuses(received)).toEqual([201, 200]);
   });
 
-  it('is closed after a request of HTTP/1.0', async () => {
+  it('is closed after an HTTP/1.0 request', async () => {
     await api.put('a', 'one');
     const received = await api.raw('GET /v1/kv/a HTTP/1.0\r\n\r\n');
     expect(bodies(received)).toEqual(['one']);
     expect(received).toContain('Connection: close');
   });
 
-  it('understands a target with scheme and host', async () => {
+  it('accepts an absolute-form request target', async () => {
     await api.put('a', 'one');
     expect(bodies(await api.raw(get('http://anything:1/v1/kv/a', last)))).toEqual(['one']);
   });
 
-  it('dates its replies', async () => {
+  it('sends a Date header', async () => {
     const received = await api.raw(get('/v1/kv/a', last));
     const date = /^Date: (.*)$/m.exec(received)?.[1] ?? '';
     expect(Math.abs(Date.parse(date) - Date.now())).toBeLessThan(60_000);
   });
 });
 
-describe('many connections', () => {
-  it('are refused a body when those that are arriving fill the memory set aside for them', async () => {
+describe('concurrent connections', () => {
+  it('get 429 for a body while partial uploads fill the body memory limit', async () => {
     const slow = api.connect();
     slow.send(put('/v1/kv/slow', 'x'.repeat(150_000)).slice(0, -10));
     const isArriving = async () => (await api.put('b', 'y'.repeat(100_000))).status === 429;
@@ -156,7 +159,7 @@ describe('many connections', () => {
     expect((await api.put('b', 'y'.repeat(100_000))).ok).toBe(true);
   });
 
-  it('give up their memory when the client goes away halfway', async () => {
+  it('release their memory when the client disconnects during an upload', async () => {
     for (let round = 0; round < 5; round += 1) {
       const gone = api.connect();
       gone.send(put('/v1/kv/gone', 'x'.repeat(150_000)).slice(0, -10));
@@ -170,14 +173,14 @@ describe('many connections', () => {
   });
 });
 
-describe('more connections than there may be', () => {
+describe('at the connection limit', () => {
   const connectionsMax = 20;
   beforeEach(async () => {
     await api.stop();
     api = await new RunningApi({}, { bounds: { connectionsMax } }).start();
   });
 
-  it('end the one that has said nothing for longest, and probes are answered', async () => {
+  it('evicts the longest-idle connection, and serves probes', async () => {
     const idle = Array.from({ length: connectionsMax }, () => api.connect());
     const [first, second] = idle;
     await Promise.all(idle.map(({ socket }) => new Promise((resolve) => socket.once('connect', resolve))));
@@ -191,7 +194,7 @@ describe('more connections than there may be', () => {
     for (const { socket } of idle) socket.destroy();
   });
 
-  it('refuse a request for a key while all others are busy, and answer probes', async () => {
+  it('rejects a data request while all connections are busy, and serves probes', async () => {
     api.store.held = [];
     const busy = Array.from({ length: connectionsMax }, () => api.connect());
     for (const connection of busy) connection.send(put('/v1/kv/a', 'one'));
@@ -203,7 +206,7 @@ describe('more connections than there may be', () => {
 });
 
 describe('slow clients', () => {
-  it('get a large value whole when they read at last', async () => {
+  it('receive large values intact when they resume reading', async () => {
     const value = 'v'.repeat(150_000);
     await api.put('big', value);
     const connection = api.connect();
@@ -216,8 +219,8 @@ describe('slow clients', () => {
     expect(received.map((body) => body === value)).toEqual(Array<boolean>(51).fill(true));
   });
 
-  it('get all of the reply that ends the connection, whoever wants it to end', async () => {
-    // More than the kernel keeps for a client.
+  it('receive the whole last response, whichever side closes the connection', async () => {
+    // Larger than the kernel's socket buffers.
     const valueBytesMax = 16 * 1024 * 1024;
     await api.stop();
     api = await new RunningApi({ valueBytesMax }, { bounds: { lingerMs: 100 } }).start();
@@ -231,7 +234,7 @@ describe('slow clients', () => {
     });
     await new Promise((resolve) => setTimeout(resolve, 50));
     const closed = api.api.close(20_000);
-    // Longer than a connection that is over is still read.
+    // Longer than the linger time of a closing connection.
     await new Promise((resolve) => setTimeout(resolve, 500));
     for (const connection of asked) connection.socket.resume();
     for (const connection of asked) {
@@ -242,7 +245,7 @@ describe('slow clients', () => {
     await closed;
   });
 
-  it('are refused large values while others have yet to take as many as may wait', async () => {
+  it('cause 429 for large values while unsent responses fill the buffer limit', async () => {
     const valueBytesMax = 16 * 1024 * 1024;
     await api.stop();
     api = await new RunningApi({ valueBytesMax }, { bounds: { waitingBytesMax: 3 * valueBytesMax } }).start();
@@ -261,7 +264,7 @@ describe('slow clients', () => {
     while (!(await isServed())) await new Promise((resolve) => setTimeout(resolve, 5));
   });
 
-  it('are not told that nothing was applied when the response to a write cannot be buffered', async () => {
+  it('get an unknown outcome when the response to an applied write cannot be buffered', async () => {
     await api.stop();
     api = await new RunningApi({}, { bounds: { waitingBytesMax: 1 } }).start();
     await api.put('large', 'v'.repeat(20_000));
@@ -274,7 +277,7 @@ describe('slow clients', () => {
     expect((await api.fetch('/v1/kv/written')).status).toBe(200);
   });
 
-  it('are cut off when they do not read', async () => {
+  it('are disconnected when they do not read', async () => {
     await api.stop();
     api = await new RunningApi({}, { bounds: { writeMs: 100 } }).start();
     await api.put('big', 'v'.repeat(1_000_000));
@@ -286,14 +289,14 @@ describe('slow clients', () => {
     connection.socket.destroy();
   });
 
-  it('are let go when they have said nothing for long', async () => {
+  it('are disconnected after the idle timeout', async () => {
     await api.stop();
     api = await new RunningApi({}, { bounds: { idleMs: 50, lingerMs: 50 } }).start();
     const connection = api.connect();
     expect(await connection.untilClosed()).toBe('');
   });
 
-  it('are told for how long they may say nothing, which is less than they are waited for', async () => {
+  it('get a Keep-Alive timeout that is shorter than the idle timeout', async () => {
     await api.stop();
     api = await new RunningApi({}, { bounds: { idleMs: 10_000 } }).start();
     const { headers } = await api.put('a', 'one');
@@ -303,8 +306,8 @@ describe('slow clients', () => {
   });
 });
 
-describe('leaving', () => {
-  it('asks every client to connect elsewhere, and serves it meanwhile', async () => {
+describe('graceful shutdown', () => {
+  it('keeps serving requests, with Connection: close', async () => {
     expect((await api.put('a', 'one')).headers.get('Connection')).toBeNull();
     const connection = api.connect();
     connection.send(get('/v1/kv/a'));
@@ -316,7 +319,7 @@ describe('leaving', () => {
     expect(received).toContain('Connection: close');
   });
 
-  it('finishes what is under way before it ends', async () => {
+  it('finishes requests in flight before it stops', async () => {
     api.store.held = [];
     const busy = api.connect();
     const idle = api.connect();
@@ -330,7 +333,7 @@ describe('leaving', () => {
     await expect(api.fetch('/livez')).rejects.toThrow();
   });
 
-  it('does not wait for ever', async () => {
+  it('closes busy connections after a timeout', async () => {
     api.store.held = [];
     const busy = api.connect();
     busy.send(put('/v1/kv/a', 'one'));

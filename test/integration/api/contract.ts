@@ -1,7 +1,4 @@
-/**
- * Holds real replies against the OpenAPI document: status, media type, headers and body must be what it
- * declares.
- */
+/** Validates real responses against the OpenAPI specification: status, media type, headers and body. */
 import { expect } from '@jest/globals';
 import { Ajv2020 } from 'ajv/dist/2020.js';
 import type { ValidateFunction } from 'ajv/dist/2020.js';
@@ -18,8 +15,8 @@ interface ResponseObject {
 type Operations = Record<string, { responses?: Record<string, ResponseObject> } | undefined>;
 
 /**
- * The contract leaves room for what later releases add. This release has to keep within what it says: no
- * property and no code that is not listed.
+ * JSON reviver that makes the schemas strict. The specification allows additions by later releases, but this
+ * release must not return a property or an enum value that it does not list.
  */
 function closed(_name: string, part: unknown): unknown {
   if (typeof part !== 'object' || part === null || Array.isArray(part)) return part;
@@ -44,11 +41,11 @@ function validate(schema: object, value: unknown): void {
   expect({ fits, value, errors: validator.errors }).toEqual({ fits: true, value, errors: null });
 }
 
-/** Checks the reply to `method` on the declared `path` and hands its body out. */
+/** Validates the response to `method` on the declared `path`, and returns its body. */
 export async function checkReply(method: string, path: string, response: Response): Promise<Uint8Array> {
   const body = new Uint8Array(await response.arrayBuffer());
   const operations = (openApiDocument.paths as Record<string, Operations>)[path];
-  // A method that is not declared is answered like one that is: with a problem that GET declares.
+  // The error response to an undeclared method is validated against the responses of GET.
   const operation = operations?.[method.toLowerCase()] ?? operations?.get;
   const declared = operation?.responses?.[String(response.status)];
   if (declared === undefined) throw new Error(`${method} ${path} does not declare ${response.status}`);
@@ -73,7 +70,7 @@ function checkBody(content: Record<string, { schema: object }>, response: Respon
 
 export const kvPath = '/v1/kv/{key}';
 
-/** The problem in a reply that must be one. */
+/** Validates an error response and returns its problem details. */
 export async function problemIn(
   method: string,
   path: string,

@@ -1,4 +1,4 @@
-/** The files of the data browser, as a worker serves them. */
+/** Tests how a worker serves the static files of the data browser. */
 import { afterEach, beforeEach, describe, expect, it } from '@jest/globals';
 import { RunningApi } from './running-api.js';
 
@@ -10,7 +10,7 @@ beforeEach(async () => {
 afterEach(() => api.stop());
 
 describe('the data browser', () => {
-  it('is a document, its styles, and every module that is imported, those of packages too', async () => {
+  it('serves the document, its styles and every imported module, including packages', async () => {
     const document = await (await api.fetch('/ui/')).text();
     const named = [...document.matchAll(/(?:href|src)="([^"]+)"/g)].map(([, name = '']) => name);
     expect(named).toEqual(expect.arrayContaining(['base.css', 'data.css', 'icon.svg', 'page/data/main.js']));
@@ -28,7 +28,7 @@ describe('the data browser', () => {
     expect(document).not.toMatch(/https?:\/\/|<style|style=|onload=|<script>/);
   });
 
-  it('runs nothing that is not its own, and is all that can be read', async () => {
+  it('has a strict Content Security Policy and serves no other files', async () => {
     const response = await api.fetch('/ui/');
     expect(response.headers.get('content-security-policy')).toContain("default-src 'none'");
     expect(response.headers.get('x-content-type-options')).toBe('nosniff');
@@ -42,7 +42,7 @@ describe('the data browser', () => {
     expect((await api.fetch('/ui/', { method: 'POST' })).status).toBe(405);
   });
 
-  it('is found without its slash, and says where the live page is', async () => {
+  it('redirects /ui to /ui/, and links to the status page', async () => {
     const moved = await api.fetch('/ui', { redirect: 'manual' });
     expect([moved.status, moved.headers.get('location')]).toEqual([308, 'ui/']);
     expect(await (await api.fetch('/ui/links.json')).json()).toEqual({ livePage });

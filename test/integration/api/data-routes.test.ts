@@ -1,6 +1,6 @@
 /**
- * What one entry in the table of routes gives: here a call that takes a body, and one that answers bit by
- * bit, beside those of the store.
+ * Tests the behavior that every entry in the route table gets, using two additional routes: one that accepts
+ * a body and one that streams its response.
  */
 import { afterAll, beforeAll, beforeEach, expect, it } from '@jest/globals';
 import { KvorumError } from '../../../core/errors.js';
@@ -10,7 +10,7 @@ import type { Endpoint } from '../../../node/api/endpoint.js';
 import type { ReplyOutput, ReplySource } from '../../../platform/http/reply.js';
 import { RunningApi } from './running-api.js';
 
-/** Answers with the body. */
+/** Endpoint that echoes the request body. */
 const echo: Endpoint = {
   bodyBytesMax: 10,
   bodyTooLarge: () => new KvorumError('value-too-large', 'Ten bytes at most.'),
@@ -18,7 +18,7 @@ const echo: Endpoint = {
   perform: (_method, _call, body, respond) => respond({ status: 200, headers: [], body }),
 };
 
-/** What the test writes to whoever watches. */
+/** Streaming response source that the test writes to. */
 class Watched implements ReplySource {
   readonly isEndless = true;
   output: ReplyOutput | null = null;
@@ -67,7 +67,7 @@ async function until(condition: () => boolean): Promise<void> {
   while (!condition()) await new Promise((resolve) => setTimeout(resolve, 5));
 }
 
-it('a body within its own bound, its methods, and nothing else', async () => {
+it('enforces the body limit, the methods and the exact path of a route', async () => {
   const ask = (method: string, body: string | null) => api.fetch('/v1/echo', { method, body });
   expect(await (await ask('POST', 'hello')).text()).toBe('hello');
   expect((await ask('POST', 'more than ten')).status).toBe(413);
@@ -76,7 +76,7 @@ it('a body within its own bound, its methods, and nothing else', async () => {
   expect((await api.fetch('/v1/echo/more')).status).toBe(404);
 });
 
-it('a reply in chunks, after which the connection serves on', async () => {
+it('streams a chunked response and then reuses the connection', async () => {
   const connection = api.connect();
   connection.send(get('1.1') + 'GET /v1/kv/none HTTP/1.1\r\nHost: x\r\n\r\n');
   const begun = await connection.untilReceived('5\r\nfirst\r\n');
@@ -91,7 +91,7 @@ it('a reply in chunks, after which the connection serves on', async () => {
   connection.socket.destroy();
 });
 
-it('an end that a slow client gets to see, and then the next reply', async () => {
+it('delivers the end of a stream to a slow client before the next response', async () => {
   const connection = api.connect();
   connection.send(get('1.1'));
   await connection.untilReceived('first');
@@ -104,7 +104,7 @@ it('an end that a slow client gets to see, and then the next reply', async () =>
   connection.socket.destroy();
 });
 
-it('a reply until the end of the connection, for a client of HTTP/1.0', async () => {
+it('ends a streamed response by closing the connection for HTTP/1.0', async () => {
   const connection = api.connect();
   connection.send(get('1.0'));
   await connection.untilReceived('first');
@@ -113,7 +113,7 @@ it('a reply until the end of the connection, for a client of HTTP/1.0', async ()
   expect(whole).toMatch(/Connection: close\r\n\r\nfirst$/);
 });
 
-it('word of a client that is slow, and of one that is gone', async () => {
+it('notifies the source when a slow client drains and when it disconnects', async () => {
   const connection = api.connect();
   connection.send(get('1.1'));
   await connection.untilReceived('first');
@@ -128,7 +128,7 @@ it('word of a client that is slow, and of one that is gone', async () => {
   expect([watched.stops, watched.output?.write(part)]).toEqual([1, false]);
 });
 
-it('a proper end when the worker stops', async () => {
+it('terminates a stream cleanly when the worker stops', async () => {
   const stopping = await new RunningApi({}, { routes }).start();
   const connection = stopping.connect();
   connection.send(get('1.1'));

@@ -1,4 +1,7 @@
-/** How long keys have, and what they had before, over real sockets: each reply held against the contract. */
+/**
+ * Tests TTLs, dependent keys and version history over real sockets. Responses are validated against the
+ * OpenAPI specification.
+ */
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from '@jest/globals';
 import { checkReply, kvPath, problemIn } from './contract.js';
 import { RunningApi } from './running-api.js';
@@ -25,8 +28,8 @@ async function put(key: string, value: string, query = ''): Promise<{ version: s
 
 const get = (key: string, query = '') => api.fetch(`/v1/kv/${key}${query}`);
 
-describe('how long a key has', () => {
-  it('is told where it is asked for', async () => {
+describe('the remaining TTL', () => {
+  it('is returned only on request', async () => {
     await put('session', 'ada', '?ttl=60');
     await put('settled', 'bob');
     const session = await get('session', '?expires=true');
@@ -42,7 +45,7 @@ describe('how long a key has', () => {
     expect((await problemIn('GET', kvPath, await get('absent', '?expires=true'))).status).toBe(404);
   });
 
-  it('stays as it is where a value is replaced with ttl=keep', async () => {
+  it('is preserved when a value is replaced with ttl=keep', async () => {
     expect(await put('session', 'ada', '?ttl=60')).toMatchObject({ expiresIn: 60 });
     expect((await put('session', 'bob', '?ttl=keep')).expiresIn).toBeGreaterThan(50);
     expect((await get('session', '?expires=true')).headers.has('Kvorum-Expires-In')).toBe(true);
@@ -52,7 +55,7 @@ describe('how long a key has', () => {
     expect(await put(long, 'v', '?ttl=keep')).not.toHaveProperty('expiresIn');
   });
 
-  it('stands in the rows of a listing, in either direction', async () => {
+  it('is included in the rows of a listing, in either direction', async () => {
     await put('a', '1', '?ttl=60');
     await put('b', '2');
     await put('c', '3', '?ttl=60');
@@ -66,23 +69,23 @@ describe('how long a key has', () => {
   });
 
   it.each(['expires=yes', 'expires=true&wait=1', 'expires=true&consistency=eventual', 'version=x'])(
-    'is refused with ?%s',
+    'cannot be requested with ?%s',
     async (query) => {
       expect((await problemIn('GET', kvPath, await get('a', `?${query}`))).code).toBe('malformed-query');
     },
   );
 });
 
-describe('a key that ends with another', () => {
+describe('a dependent key', () => {
   const tie = (key: string, query: string) =>
     api.fetch(`/v1/kv?key=${encodeURIComponent(key)}&${query}`, { method: 'PUT', body: 'work' });
 
-  it('is tied to one that is there, and has the same tag', async () => {
+  it('requires an existing owner with the same hash tag', async () => {
     const absent = await problemIn('PUT', kvPath, await tie('{w}job', 'with=%7Bw%7Dalive'));
     expect(absent).toMatchObject({ status: 412, applied: 'nothing' });
     await put('%7Bw%7Dalive', 'here');
     expect(await textOf(await tie('{w}job', 'with=%7Bw%7Dalive'), kvPath, 'PUT')).toContain('"version"');
-    // Neither further down, nor in a circle.
+    // Chains and cycles of dependent keys are rejected.
     for (const [key, owner] of [
       ['{w}part', '{w}job'],
       ['{w}alive', '{w}job'],
@@ -101,13 +104,13 @@ describe('a key that ends with another', () => {
     ['with=%7Bw%7Dalive&ttl=5', 'malformed-query'],
     ['with=', 'different-tags'],
     [`with=%7Bw%7D${'k'.repeat(1_000)}`, 'malformed-key'],
-  ])('is refused with ?%s', async (query, code) => {
+  ])('is rejected with ?%s', async (query, code) => {
     expect((await problemIn('PUT', kvPath, await tie('{w}job', query))).code).toBe(code);
   });
 });
 
-describe('what a key had', () => {
-  it('is read by its version, also if a transaction wrote it', async () => {
+describe('version history', () => {
+  it('returns a past value by its version, even if a transaction wrote it', async () => {
     const { version } = await put('a', 'old');
     const timed = await put('a', 'timed', '?ttl=60');
     await put('a', 'new');
@@ -117,7 +120,7 @@ describe('what a key had', () => {
     expect(await textOf(await get('a', `?version=${timed.version}`))).toBe('timed');
   });
 
-  it('is 404 for a deletion and for the version of another key, and 410 once it is forgotten', async () => {
+  it("returns 404 for a deletion or another key's version, and 410 after compaction", async () => {
     const { version } = await put('a', 'old');
     const other = await put('b', 'other');
     const { headers } = await api.fetch('/v1/kv/a', { method: 'DELETE' });
@@ -129,11 +132,11 @@ describe('what a key had', () => {
     api.store.baseSeq = Infinity;
     const gone = await problemIn('GET', kvPath, await get('a', `?version=${version}`));
     expect(gone).toMatchObject({ status: 410, code: 'history-gone' });
-    // What nobody has changed since is still there.
+    // A version that is still current remains readable.
     expect(await textOf(await get('b', `?version=${other.version}`))).toBe('other');
   });
 
-  it('is listed, the newest first', async () => {
+  it('lists the versions of a key, latest first', async () => {
     await put('listed', '1');
     await put('other', 'x');
     await api.fetch('/v1/kv/listed', { method: 'DELETE' });

@@ -1,6 +1,6 @@
 /**
- * Exceptions are planted in each stage of request handling. Those in parsing and authentication fail one
- * request; failed assertions and exceptions in the store terminate the process.
+ * Injects exceptions into each stage of request handling. Those in parsing and authentication fail one
+ * request; failed assertions and exceptions in the `Store` terminate the process.
  */
 import { afterEach, beforeEach, describe, expect, it, jest } from '@jest/globals';
 import { AssertionError } from '../../../core/assert.js';

@@ -1,4 +1,7 @@
-/** `/v1/kv/{key}` as a client sees it, every reply held against the contract. */
+/**
+ * Tests `/v1/kv/{key}` from a client's perspective. Responses are validated against the OpenAPI
+ * specification.
+ */
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from '@jest/globals';
 import { checkReply, kvPath, problemIn } from './contract.js';
 import { RunningApi } from './running-api.js';
@@ -22,7 +25,7 @@ const put = (body: string, headers: Record<string, string> = {}) => api.put(key,
 const tagOf = (response: Response) => response.headers.get('ETag') ?? '';
 
 describe('PUT', () => {
-  it('creates, then replaces, with a receipt and the version as entity tag', async () => {
+  it('creates and then replaces a key, returning a write result and the version as the ETag', async () => {
     const created = await put('one', { 'Content-Type': 'text/plain' });
     expect(created.status).toBe(201);
     const receipt = JSON.parse(text(await checkReply('PUT', kvPath, created))) as { version: string };
@@ -34,7 +37,7 @@ describe('PUT', () => {
     expect(tagOf(replaced)).not.toBe(tagOf(created));
   });
 
-  it('keeps the body byte for byte and its type', async () => {
+  it('preserves the body byte for byte, and its content type', async () => {
     const body = Uint8Array.from({ length: 256 }, (_, index) => index);
     await api.put(key, body, { 'Content-Type': 'image/x-test; q="1"' });
     const got = await request('GET');
@@ -42,13 +45,13 @@ describe('PUT', () => {
     expect(await checkReply('GET', kvPath, got)).toEqual(body);
   });
 
-  it('takes an empty value', async () => {
+  it('accepts an empty value', async () => {
     expect((await put('')).status).toBe(201);
     const got = await request('GET');
     expect([got.status, (await got.arrayBuffer()).byteLength]).toEqual([200, 0]);
   });
 
-  it('answers a repeated request with its first answer, and refuses the key for another one', async () => {
+  it('replays the response to a retry, and rejects reuse of the idempotency key for another request', async () => {
     const first = await put('x', { 'Idempotency-Key': `order ${key}` });
     expect(first.headers.get('Idempotency-Replayed')).toBeNull();
     const second = await put('x', { 'Idempotency-Key': `order ${key}` });
@@ -61,7 +64,7 @@ describe('PUT', () => {
 });
 
 describe('GET and HEAD', () => {
-  it('say 404 of a key that is not there', async () => {
+  it('return 404 for a missing key', async () => {
     expect(await problemIn('GET', kvPath, await request('GET'))).toMatchObject({
       status: 404,
       code: 'key-not-found',
@@ -72,7 +75,7 @@ describe('GET and HEAD', () => {
     await checkReply('HEAD', kvPath, head);
   });
 
-  it('agree in their headers', async () => {
+  it('return the same headers', async () => {
     await put('value', { 'Content-Type': 'text/plain' });
     const [got, head] = [await request('GET'), await request('HEAD')];
     expect(await checkReply('HEAD', kvPath, head)).toHaveLength(0);
@@ -81,7 +84,7 @@ describe('GET and HEAD', () => {
       expect([name, head.headers.get(name)]).toEqual([name, got.headers.get(name)]);
   });
 
-  it('say 304 where the client has the value', async () => {
+  it('return 304 when If-None-Match matches', async () => {
     const tag = tagOf(await put('value'));
     for (const condition of [tag, `"other", W/${tag}`, '*', ` , ${tag}`]) {
       const got = await request('GET', { 'If-None-Match': condition });
@@ -92,7 +95,7 @@ describe('GET and HEAD', () => {
     expect(changed.status).toBe(200);
   });
 
-  it('say 412 where the value is not the one that was asked for', async () => {
+  it('return 412 when If-Match does not match', async () => {
     const tag = tagOf(await put('value'));
     expect((await request('GET', { 'If-Match': `"1-1", ${tag}` })).status).toBe(200);
     for (const condition of ['"1-1"', `W/${tag}`]) {
@@ -102,7 +105,7 @@ describe('GET and HEAD', () => {
     }
   });
 
-  it('pass on how a read may be answered, and say how old it may be', async () => {
+  it('pass on the consistency options, and report the staleness of an eventual read', async () => {
     await put('value');
     const eventual = await request('GET', {}, '?consistency=eventual');
     expect(eventual.headers.get('Kvorum-Stale-Ms')).toBe('2');
@@ -120,7 +123,7 @@ describe('GET and HEAD', () => {
 });
 
 describe('DELETE', () => {
-  it('removes, and then says 404', async () => {
+  it('deletes a key, and returns 404 afterwards', async () => {
     await put('value');
     const removed = await request('DELETE');
     expect(removed.status).toBe(204);
@@ -133,8 +136,8 @@ describe('DELETE', () => {
   });
 });
 
-describe('preconditions of writes', () => {
-  it('let a write through or refuse it with the current version', async () => {
+describe('write preconditions', () => {
+  it('allow a write, or reject it with the current version', async () => {
     const tag = tagOf(await put('one', { 'If-None-Match': '*' }));
     const refused: [string, Record<string, string>][] = [
       ['PUT', { 'If-None-Match': '*' }],
@@ -175,7 +178,7 @@ describe('a key in the query', () => {
     '😀',
   ];
 
-  it.each(keys)('%j arrives as it is written, from fetch too', async (written) => {
+  it.each(keys)('%j arrives unchanged, even through fetch', async (written) => {
     const target = `/v1/kv?${new URLSearchParams({ key: written }).toString()}`;
     const stored = await api.fetch(target, { method: 'PUT', body: written });
     const receipt = JSON.parse(text(await checkReply('PUT', '/v1/kv', stored))) as object;
@@ -188,7 +191,7 @@ describe('a key in the query', () => {
     expect(removed.status).toBe(204);
   });
 
-  it('is the key that the path names', async () => {
+  it('addresses the same key as the path form', async () => {
     await api.put('some%2Fkey/%2B', '');
     const got = await api.fetch('/v1/kv?consistency=linearizable&key=some/key/%2B');
     expect([got.status, await got.text()]).toEqual([200, '']);

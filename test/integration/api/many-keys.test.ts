@@ -1,4 +1,7 @@
-/** Batches, listings, exports and imports over real sockets, each reply held against the contract. */
+/**
+ * Tests batches, listings, exports and imports over real sockets. Responses are validated against the OpenAPI
+ * specification.
+ */
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from '@jest/globals';
 import { checkReply, problemIn } from './contract.js';
 import { RunningApi } from './running-api.js';
@@ -45,7 +48,7 @@ async function keys(query: string) {
 const put = (key: string, value = 'x') => ({ op: 'put', key, value });
 
 describe('a batch', () => {
-  it('answers each operation as a request of its own would be answered', async () => {
+  it('returns the same result for each operation as a separate request would', async () => {
     await api.put('there', 'old');
     const { status, statuses, all } = await results([
       put('new'),
@@ -65,7 +68,7 @@ describe('a batch', () => {
     expect(all[4]?.version).toBe(all[1]?.version);
   });
 
-  it('keeps bytes that are no text, and takes them', async () => {
+  it('accepts and returns binary values as base64', async () => {
     const base64 = Buffer.from([0, 255, 128]).toString('base64');
     const { all } = await results([
       { op: 'put', key: 'raw', base64 },
@@ -74,7 +77,7 @@ describe('a batch', () => {
     expect(all[1]).toMatchObject({ status: 200, base64 });
   });
 
-  it('gives keys more time, which leaves their versions as they are', async () => {
+  it('renews TTLs without changing versions', async () => {
     const written = await api.put('held?ttl=30', 'v');
     const { version } = (await written.json()) as { version: string };
     const renewal = { op: 'renew', key: 'held', ttl: 60, ifMatch: '*' };
@@ -92,21 +95,21 @@ describe('a batch', () => {
     }
   });
 
-  it('performs those of one key in their order', async () => {
+  it('applies the operations on one key in order', async () => {
     const operations = Array.from({ length: 300 }, (_, at) => put(`k${at % 3}`, String(at)));
     await results(operations);
     const last = await results(['k0', 'k1', 'k2'].map((key) => ({ op: 'get', key })));
     expect(last.all.map(({ value }) => value)).toEqual(['297', '298', '299']);
   });
 
-  it('can be sent again as a whole', async () => {
+  it('can be retried with an idempotency key', async () => {
     const operations = [put('a'), { ...put('b'), ifAbsent: true }, { op: 'delete', key: 'a' }];
     const first = await results(operations, { 'Idempotency-Key': 'one' });
     const again = await results(operations, { 'Idempotency-Key': 'one' });
     expect(again.all).toEqual(first.all.map((result) => ({ ...result, replayed: true })));
   });
 
-  it('has the status of what failed, and still all answers', async () => {
+  it('returns the status of a failed operation, together with all results', async () => {
     api.store.refusal = 'noQuorum';
     const refused = await batch([put('a'), { op: 'get', key: 'a' }]);
     expect(refused.status).toBe(503);
@@ -136,7 +139,7 @@ describe('a batch', () => {
     ['null', [null], 'operation 0'],
     ['too many', Array.from({ length: 1_001 }, () => ({ op: 'get', key: 'a' })), '1001'],
   ];
-  it.each(wrong)('is refused as a whole for %s', async (_name, operations, text) => {
+  it.each(wrong)('is rejected entirely for %s', async (_name, operations, text) => {
     const { response } = await batch(operations);
     const problem = await problemIn('POST', '/v1/batch', response);
     expect(problem).toMatchObject({ status: 400, code: 'malformed-body', applied: 'nothing' });
@@ -144,7 +147,7 @@ describe('a batch', () => {
     expect(api.store.rows.size).toBe(0);
   });
 
-  it('is refused if it is too large, or a value in it', async () => {
+  it('is rejected if it or one of its values is too large', async () => {
     const large = 'x'.repeat(1024 * 1024);
     const tooLarge = await batch([put('a', `${large}x`)]);
     expect((await problemIn('POST', '/v1/batch', tooLarge.response)).code).toBe('value-too-large');
@@ -153,7 +156,7 @@ describe('a batch', () => {
     expect(api.store.rows.size).toBe(0);
   });
 
-  it('reads no more than fits a reply, and says which values it left out', async () => {
+  it('limits the response size, and returns 413 for the omitted values', async () => {
     const large = 'x'.repeat(1024 * 1024);
     for (let at = 0; at < 9; at += 1) await api.put(`large-${at}`, large);
     const { status, statuses } = await results(
@@ -173,7 +176,7 @@ describe('a listing', () => {
     await results(names.map((name) => put(name, `of ${name}`)));
   });
 
-  it('goes from page to page by the last key', async () => {
+  it('paginates by the last key', async () => {
     const first = await keys('prefix=users/&limit=2&values=true');
     expect(first).toMatchObject({ keys: [{ value: 'of users/1' }, {}], after: 'users/2' });
     const second = await keys(`prefix=users/&limit=2&after=${first.after ?? ''}`);
@@ -181,7 +184,7 @@ describe('a listing', () => {
     expect(second.after).toBeUndefined();
   });
 
-  it('shows one level, and goes on behind it', async () => {
+  it('groups keys by a delimiter, and continues after a group', async () => {
     const level = 'prefix=logs/&delimiter=/';
     expect((await keys(level)).keys.map(({ key, prefix }) => key ?? prefix)).toEqual([
       'logs/a/',
@@ -199,7 +202,7 @@ describe('a listing', () => {
     expect((await keys(`${range}&after=logs/`)).keys).toEqual([{ prefix: 'users/' }]);
   });
 
-  it('counts, lists a range, and everything', async () => {
+  it('counts keys, lists a range, and lists all keys', async () => {
     expect(await keys('prefix=logs/&count=true')).toEqual({ count: 4 });
     expect((await keys('start=logs/b&end=users/2')).keys.map(({ key }) => key)).toEqual([
       'logs/b/1',
@@ -222,12 +225,12 @@ describe('a listing', () => {
     ['prefix=users/&after=logs/c'],
     ['consistency=sometimes'],
     ['prefix=%00'],
-  ])('refuses ?%s', async (query) => {
+  ])('rejects ?%s', async (query) => {
     const problem = await problemIn('GET', '/v1/keys', await api.fetch(`/v1/keys?${query}`));
     expect(problem).toMatchObject({ status: 400, code: 'malformed-query' });
   });
 
-  it('fails as a whole, and a deletion without a range is refused', async () => {
+  it('fails without a quorum, and a range delete without a range is rejected', async () => {
     api.store.refusal = 'noQuorum';
     expect((await problemIn('GET', '/v1/keys', await api.fetch('/v1/keys'))).code).toBe('no-quorum');
     const removal = await api.fetch('/v1/keys', { method: 'DELETE' });
@@ -235,12 +238,12 @@ describe('a listing', () => {
   });
 });
 
-describe('an export', () => {
+describe('export and import', () => {
   const load = (body: string | ReadableStream, query = '') =>
     api.fetch(`/v1/import${query}`, { method: 'PUT', body, duplex: 'half' });
   const refused = async (body: string, query = '') => problemIn('PUT', '/v1/import', await load(body, query));
 
-  it('comes back in as it was', async () => {
+  it('round-trip all values and content types', async () => {
     const operations = Array.from({ length: 900 }, (_, at) => put(`k${at}`, 'v'.repeat(3_000)));
     await results([...operations, { op: 'put', key: 'raw', base64: '/w==', type: 'image/png' }]);
     const before = new Map(api.store.rows);
@@ -258,7 +261,7 @@ describe('an export', () => {
     expect(contents(api.store.rows).sort()).toEqual(contents(before).sort());
   });
 
-  it('is refused if it is cut short, and nothing of it is stored', async () => {
+  it('reject a truncated or malformed file without storing any rows', async () => {
     const row = (key: string) => `{"key":"${key}","value":"x"}\n`;
     const files = {
       'without the last line': [row('a') + row('b'), 'ends after 2 rows'],
@@ -276,7 +279,7 @@ describe('an export', () => {
     }
   });
 
-  it('may be a part of one if that is said, with deletions, and the last row of a key counts', async () => {
+  it('accept a partial file with deletions, in which the last row of a key wins', async () => {
     await results([put('gone')]);
     const rows = ['{"key":"a","value":"1"}', '', '{"key":"gone","deleted":true}', '{"key":"a","value":"2"}'];
     const reply = await load(rows.join('\n'), '?partial=true');
@@ -286,7 +289,7 @@ describe('an export', () => {
     expect(await refused('', '?part=true')).toMatchObject({ code: 'unknown-parameter' });
   });
 
-  it('brings back what is absent, and replaces only where that is asked for', async () => {
+  it('restore missing keys, and replace existing ones only on request', async () => {
     await results([put('same', '1'), put('other', 'new')]);
     const rows = ['same', 'other', 'gone', 'ends'].map((key) =>
       JSON.stringify({ key, value: '1', ...(key === 'ends' ? { ttl: 60 } : {}) }),
@@ -311,7 +314,7 @@ describe('an export', () => {
     expect(deletion.detail).toContain('does not go with existing');
   });
 
-  it('ties a key to its owner, and says where there is none', async () => {
+  it('attach dependent keys to their owner, and count those without one', async () => {
     const rows = [
       { key: '{w7}:job', value: '1', with: '{w7}:alive' },
       { key: '{w7}:alive', value: '1', ttl: 60 },
@@ -326,7 +329,7 @@ describe('an export', () => {
     expect(untied.detail).toContain('same {tag}');
   });
 
-  it('rejects a row whose owner is missing, but accepts one that precedes its owner', async () => {
+  it('reject a row whose owner is missing, but accept one that precedes its owner', async () => {
     const rows = [
       { key: '{w7}:job', value: '1', with: '{w7}:alive' },
       { key: '{w8}:job', value: '1', with: '{w8}:alive' },
@@ -337,7 +340,7 @@ describe('an export', () => {
     expect(problem.detail).toMatch(/owner of "\{w8\}:job" does not exist.*\(2 in total\)/);
   });
 
-  it('keeps the last row of a key when an earlier row is retried', async () => {
+  it('keep the last row of a key when an earlier row is retried', async () => {
     const rows = [
       { key: '{w9}:job', value: 'first', with: '{w9}:alive' },
       { key: '{w9}:job', value: 'last' },
@@ -349,7 +352,7 @@ describe('an export', () => {
     expect(await (await api.fetch('/v1/kv?key=%7Bw9%7D:job')).text()).toBe('last');
   });
 
-  it('takes a body of any length, and says what was stored before a bad line', async () => {
+  it('stream a body of any length, and report the rows stored before an invalid line', async () => {
     const value = 'v'.repeat(1024 * 1024);
     let sent = 0;
     const body = new ReadableStream({

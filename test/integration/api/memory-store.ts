@@ -1,6 +1,6 @@
 /**
- * A store of one partition in memory, with the answers that a cluster gives, and switches for those it gives
- * on bad days.
+ * In-memory, single-partition `Store` for API tests. It returns the same outcomes as a cluster, and can
+ * simulate failures.
  */
 import type {
   NotAppliedReason,
@@ -41,15 +41,15 @@ interface Remembered {
 
 export class MemoryStore implements Store {
   readonly rows = new Map<string, Row>();
-  /** Everything that reached the store. */
+  /** All operations that the store received. */
   readonly writes: WriteOperation[] = [];
   readonly reads: ReadOperation[] = [];
-  /** Not null: the answer to everything. */
+  /** If not null, every operation fails with this reason. */
   refusal: NotAppliedReason | 'unknown' | null = null;
   refusesWrites = false;
-  /** Answers wait here while it is not null. */
+  /** While not null, results are queued here until `release` is called. */
   held: (() => void)[] | null = null;
-  /** The log, and up to where it was forgotten. */
+  /** The log entries. Those through `baseSeq` count as compacted. */
   private readonly entries: Entry[] = [];
   baseSeq = 0;
   private readonly remembered = new Map<string, Remembered>();
@@ -71,7 +71,7 @@ export class MemoryStore implements Store {
     this.answer(() => done(this.found(operation)));
   }
 
-  /** By the code that lists the partitions of a worker, of which this is one. */
+  /** Lists keys with the production code that scans a worker's partitions. */
   list(query: RangeQuery, done: (result: RangeResult) => void): void {
     const refused = this.refused();
     if (refused !== null) {
@@ -88,7 +88,7 @@ export class MemoryStore implements Store {
     page.start();
   }
 
-  /** By the code that looks back in the log of a replica. */
+  /** Reads the version history with the production code that scans a replica's log. */
   history(query: HistoryQuery, done: (result: HistoryResult) => void): void {
     const refused = this.refused();
     const failure = refused?.type === 'unknown' ? notApplied('unavailable') : refused;
@@ -98,7 +98,7 @@ export class MemoryStore implements Store {
     );
   }
 
-  /** The test tells those who watch. */
+  /** Started watches. The test delivers events through their sinks. */
   readonly watches: { request: WatchRequest; sink: WatchSink; resumed: number; isStopped: boolean }[] = [];
   positions: Positions = new Map([[0, { epoch: 3, seq: 7 }]]);
 
@@ -196,7 +196,7 @@ export class MemoryStore implements Store {
     return outcome;
   }
 
-  /** By the code that a primary evaluates it with, of which nothing is in flight. */
+  /** Evaluates a transaction with the primary's production code, with no other writes in flight. */
   private transacted({ value, headOnly }: WriteOperation, request: string): WriteOutcome {
     const transaction = decodeTransaction(value);
     const queues = new Queues();

@@ -1,7 +1,7 @@
 /**
- * Rights hold whatever is asked. Two stores differ only in what a client may not read: random requests must
- * change nothing that it may not change, and get the same answer from both. A gate that forgets one kind of
- * call is found.
+ * Property test for authorization (noninterference). Two stores differ only in data that the client may not
+ * read. Random requests must get identical responses from both, and must not change data that the client may
+ * not change. The test also verifies that it detects an authorizer that skips a request type.
  */
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals';
 import fc from 'fast-check';
@@ -33,17 +33,17 @@ interface Asked {
 
 const keys = ['{t}a', '{t}ab', '{t}b', '{t}b/1', '{t}b/2', '{t}c'];
 const prefixes = ['', '{t}', '{t}a', '{t}b', '{t}b/'];
-/** Of each key in the first store and in the second. */
+/** Returns the key's version in the first store and in the second. */
 const versionsOf = (key: string) => [`3-${1_000 + keys.indexOf(key)}`, `3-${2_000 + keys.indexOf(key)}`];
 
-/** What the gate asks, said in another way. */
+/** Independent reference implementation of the authorizer's permission check. */
 const may = (rules: PatternRule[], verb: Verb, key: string) =>
   rules.some((rule) => {
     const fits = (text: string) => (text.endsWith('*') ? key.startsWith(text.slice(0, -1)) : key === text);
     return rule.verbs.includes(verb) && rule.keys.some(fits);
   });
 
-/** Whoever watches is told of all that there is. */
+/** Store that reports every watched row to a watcher. */
 class ToldStore extends MemoryStore {
   override watch(request: Parameters<Store['watch']>[0], sink: WatchSink) {
     const start = () => {
@@ -57,7 +57,7 @@ class ToldStore extends MemoryStore {
     return { ...super.watch(request, sink), start };
   }
 
-  /** What there is was written once, and nothing else is remembered. */
+  /** Reports the current row as the only version in the key's history. */
   override history({ key: one, version }: HistoryQuery, done: (result: HistoryResult) => void) {
     const row = this.rows.get(Buffer.from(one).toString('latin1'));
     const isMeant = row !== undefined && (version === null || version.seq === row.version.seq);
@@ -70,7 +70,7 @@ class Subject {
   store = new ToldStore();
   readonly api: RunningApi;
   rules: PatternRule[] = [];
-  /** So many needs are asked for of calls of this type. */
+  /** Injected bug: only the first `asked` required permissions are checked for requests of this type. */
   forgotten: { type: Call['type']; asked: number } | null = null;
 
   constructor() {
@@ -136,7 +136,7 @@ const versioned = key.chain((one) => fc.tuple(fc.constant(one), fc.constantFrom(
 const at = (one: string) => `/v1/kv?key=${encodeURIComponent(one)}`;
 const json = JSON.stringify;
 
-/** Of one key; conditions name its version in one of the stores. */
+/** Generates a key and conditional headers that refer to its version in one of the stores. */
 const conditioned = versioned.chain(([one, version]) =>
   fc
     .constantFrom({}, { 'If-Match': `"${version}"` }, { 'If-None-Match': '*' }, { 'If-None-Match': version })
@@ -159,7 +159,7 @@ const item = versioned.chain(([one, version]) =>
     ],
   ),
 );
-/** What is not here shows and changes no key. */
+/** Request generators by type. The omitted types do not themselves read or change keys. */
 // `redrive` needs dead-letter keys, which this key set lacks. The authorization matrix covers it.
 const asked: Record<Exclude<Call['type'], 'import' | 'explain' | 'view' | 'redrive'>, fc.Arbitrary<Asked>> = {
   get: fc
@@ -257,7 +257,10 @@ const subjects = [new Subject(), new Subject()] as const;
 beforeAll(() => Promise.all(subjects.map(({ api }) => api.start())));
 afterAll(() => Promise.all(subjects.map(({ api }) => api.stop())));
 
-/** `present`: which keys there are, in each store where nobody may tell. */
+/**
+ * Checks the property for one request. `present` selects which keys exist. The two stores differ in this only
+ * for keys on which the client has no permission.
+ */
 async function hold(rules: PatternRule[], request: Asked, present: boolean[][], isRepeat: boolean) {
   const [first, second] = subjects;
   const mayDo = (verb: Verb, one: string) => may(rules, verb, one);
@@ -303,8 +306,8 @@ function property(request: fc.Arbitrary<Asked>) {
 
 const all = Object.entries(asked) as [Call['type'], fc.Arbitrary<Asked>][];
 
-describe('what a client may not read or change', () => {
-  it.each(all)('is neither told nor changed by a call of the type %s', async (_type, request) => {
+describe('data that a client may not read or change', () => {
+  it.each(all)('is neither revealed nor changed by a request of type %s', async (_type, request) => {
     await fc.assert(property(request), { numRuns: 60 });
   });
 
@@ -315,12 +318,12 @@ describe('what a client may not read or change', () => {
     expect(failed).toBe(true);
   }
 
-  it.each(all)('is found to be told or changed if %s is forgotten', (type, request) =>
+  it.each(all)('is detected as exposed if the authorizer skips %s', (type, request) =>
     isFoundIfForgotten(type, 0, request),
   );
 
   it.each(['put', 'delete', 'increment', 'renew', 'batch', 'transaction', 'claim', 'release'] as const)(
-    'is found to be told if only the first thing that %s needs is asked for',
+    'is detected as exposed if only the first required permission of %s is checked',
     (type) => isFoundIfForgotten(type, 1, asked[type]),
   );
 });

@@ -1,4 +1,4 @@
-/** Queues over real sockets, each reply held against the contract. */
+/** Tests job queues over real sockets. Responses are validated against the OpenAPI specification. */
 import { afterAll, beforeAll, beforeEach, describe, expect, it, jest } from '@jest/globals';
 import { connect } from 'node:net';
 import { Change } from '../../../node/watch/change.js';
@@ -47,7 +47,7 @@ async function keyOf(response: Response): Promise<string> {
 }
 
 describe('a queue', () => {
-  it('hands out the oldest job with all that it has, and finishes it by its version', async () => {
+  it('delivers the oldest job, and completes it with a conditional delete', async () => {
     const first = await keyOf(await append('resize 7', { 'Content-Type': 'text/plain' }));
     const second = await keyOf(await post('/v1/kv/{jobs}/?append=true', {}, 'resize 8'));
     expect(second > first).toBe(true);
@@ -61,7 +61,7 @@ describe('a queue', () => {
     expect((await finish(job.version ?? '')).status).toBe(204);
   });
 
-  it('appends once, however often it is asked under one name', async () => {
+  it('appends once per idempotency key', async () => {
     const name = { 'Idempotency-Key': 'once' };
     const first = await keyOf(await append('x', name));
     const again = await append('x', name);
@@ -70,7 +70,7 @@ describe('a queue', () => {
     expect(api.store.rows.size).toBe(1);
   });
 
-  it('gives the same job to whoever repeats a claim, as long as it is theirs', async () => {
+  it('returns the same job to a retried claim while the claim is still valid', async () => {
     await append('x');
     const name = { 'Idempotency-Key': 'mine' };
     const job = await claim('prefix={jobs}/', name);
@@ -82,21 +82,21 @@ describe('a queue', () => {
     });
   });
 
-  it('gives nobody a job of another queue, whatever the checksum of a repeated claim', async () => {
+  it('does not return a job of another queue to a retry with a forged checksum', async () => {
     await append('x');
     const name = { 'Idempotency-Key': 'theirs' };
     await claim('prefix={jobs}/', name);
     const first = api.store.writes.at(-1);
     if (first === undefined) throw new Error('nothing was asked for');
     const store = jest.spyOn(api.store, 'write');
-    // As the first request again, which is what a forged checksum makes of it.
+    // Replays the first request, which is the effect of a forged checksum.
     store.mockImplementationOnce((_forged, done) => api.store.write(first, done));
     const forged = await ask('prefix={jobs}x/', name);
     store.mockRestore();
     expect(await problemIn('POST', '/v1/claim', forged)).toMatchObject({ code: 'idempotency-key-reused' });
   });
 
-  it('lets a claim be renewed, and given back', async () => {
+  it('lets a claim be renewed and released', async () => {
     await append('x');
     const { key = '', version = '' } = await claim();
     const tag = { 'If-Match': `"${version}"` };
@@ -126,7 +126,7 @@ describe('a queue', () => {
     ['prefix={jobs}/&wait=61', 'malformed-query', 'wait'],
     [`prefix={jobs}/${'x'.repeat(1_000)}`, 'malformed-query', 'prefix'],
     ['key={jobs}/', 'unknown-parameter', 'key'],
-  ])('refuses to claim by ?%s', async (query, code, word) => {
+  ])('rejects a claim with ?%s', async (query, code, word) => {
     const problem = await problemIn('POST', '/v1/claim', await ask(query));
     expect(problem).toMatchObject({ status: 400, code });
     expect(problem.detail).toContain(word);
@@ -143,13 +143,13 @@ describe('a queue', () => {
     ['key={jobs}/1&release=later', { 'If-Match': '"3-1"' }, 400, 'malformed-query'],
     ['key={jobs}/1&release', {}, 428, 'condition-required'],
     ['key={jobs}/1&release', { 'If-Match': '*' }, 428, 'condition-required'],
-  ])('refuses ?%s', async (query, headers, status, code) => {
+  ])('rejects ?%s', async (query, headers, status, code) => {
     const response = await post(`/v1/kv?${query}`, headers, 'x');
     expect(await problemIn('POST', '/v1/kv', response)).toMatchObject({ status, code });
     expect(api.store.writes).toHaveLength(0);
   });
 
-  it('takes a job as large as any value, and none that is larger', async () => {
+  it('accepts jobs up to the maximum value size', async () => {
     const bodyBytes = 1024 * 1024;
     const largest = await keyOf(await append('x'.repeat(bodyBytes)));
     expect((await claim()).key).toBe(largest);
@@ -157,7 +157,7 @@ describe('a queue', () => {
     expect(problem).toMatchObject({ status: 413, code: 'value-too-large' });
   });
 
-  it('takes a job in a transaction, which is appended with all else or not at all', async () => {
+  it('appends a job atomically with the rest of a transaction', async () => {
     const transact = async (absent: string) => {
       const body = {
         if: [{ key: absent, absent: true }],
@@ -181,7 +181,7 @@ describe('a queue', () => {
     expect((await claim()).status).toBe(204);
   });
 
-  it('lets a job come back after a while', async () => {
+  it('withholds a job that is released with a delay', async () => {
     await append('x');
     const { key = '', version = '' } = await claim();
     await checkReply('POST', kvPath, await post(`/v1/kv/${key}?release=5`, { 'If-Match': `"${version}"` }));
@@ -244,7 +244,7 @@ describe('retries', () => {
   });
 });
 
-describe('a claim that waits', () => {
+describe('a blocking claim', () => {
   const waiting = 'prefix={jobs}/&wait=60';
   const appended = (isClaimed = false) => {
     const version = { epoch: 3, seq: 1 };
@@ -266,7 +266,7 @@ describe('a claim that waits', () => {
     }
   }
 
-  it('gets the next job, each client one, and wakes nobody for nothing', async () => {
+  it('delivers one new job to each waiting client, and ignores changes to claimed jobs', async () => {
     const replies = [claim(waiting), claim(waiting)];
     const { sink } = await watching();
     while (api.store.writes.length < 2) await new Promise((resolve) => setTimeout(resolve, 2));
@@ -280,7 +280,7 @@ describe('a claim that waits', () => {
     expect(api.store.watches.map(({ isStopped }) => isStopped)).toEqual([true]);
   });
 
-  it('sees a job that came before the watch began, and goes on after a gap', async () => {
+  it('restarts its watch after a gap, and finds a job that arrived before the watch started', async () => {
     const reply = claim(waiting);
     const { sink } = await watching();
     sink.gone();
@@ -290,7 +290,7 @@ describe('a claim that waits', () => {
     expect((await reply).key).toBe(key);
   });
 
-  it('ends without a job when its time is up, or this worker hears nothing any more', async () => {
+  it('returns no job when the wait times out or the watch is closed', async () => {
     const late = await ask('prefix={jobs}/&wait=1');
     expect(late.headers.get('Kvorum-Waited')).toMatch(/^\d+\.\d{3}$/);
     expect((await jobIn(late)).status).toBe(204);
@@ -310,7 +310,7 @@ describe('a claim that waits', () => {
     expect(status).toBe(503);
   });
 
-  it('takes no job for a client that has left', async () => {
+  it('claims no job for a client that has disconnected', async () => {
     const socket = connect(api.port, '127.0.0.1');
     socket.write('POST /v1/claim?prefix={jobs}/&wait=60 HTTP/1.1\r\nHost: localhost\r\n\r\n');
     const watch = await watching();

@@ -1,4 +1,4 @@
-/** Any key and any value come back as they went in, whatever way they are sent. */
+/** Tests that arbitrary keys and values round-trip unchanged, with and without chunked encoding. */
 import { request } from 'node:http';
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals';
 import fc from 'fast-check';
@@ -11,7 +11,7 @@ beforeAll(async () => {
 });
 afterAll(() => api.stop());
 
-/** Not fetch: that rewrites `..` in paths. */
+/** Sends a request with `node:http`, because fetch normalizes `..` in paths. */
 function send(
   method: string,
   key: string,
@@ -40,7 +40,7 @@ function send(
 }
 
 describe('keys and values', () => {
-  it('come back byte for byte', async () => {
+  it('round-trip byte for byte', async () => {
     const anyKey = fc
       .string({ unit: 'binary', minLength: 1, maxLength: 200 })
       .filter((key) => !key.includes('\0'));
@@ -77,14 +77,14 @@ describe('keys and values', () => {
     'a b',
     '"',
     '\\',
-  ])('are kept apart: %j', async (key) => {
+  ])('are distinct without path normalization: %j', async (key) => {
     const encoded = encodeURIComponent(key).replaceAll('%2F', '/');
     expect((await send('PUT', encoded, [Buffer.from(`value of ${key}`)], false)).status).toBe(201);
     expect((await send('GET', encoded, null, false)).body.toString()).toBe(`value of ${key}`);
     expect(api.store.rows.has(key)).toBe(true);
   });
 
-  it('of every size around the limits are taken', async () => {
+  it('are accepted at sizes around each boundary, up to the limit', async () => {
     for (const size of [0, 1, 16_383, 16_384, 65_535, 65_536, 65_537, 1_048_575, 1_048_576]) {
       const value = Buffer.alloc(size, 'v');
       for (const chunked of [false, true]) {

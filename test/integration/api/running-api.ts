@@ -1,6 +1,4 @@
-/**
- * The REST interface over a store in memory, listening on a port of its own, with real sockets to talk to it.
- */
+/** Runs the HTTP API on an in-memory store and an ephemeral port, with helpers for fetch and raw sockets. */
 import { connect } from 'node:net';
 import type { AddressInfo, Socket } from 'node:net';
 import { tmpdir } from 'node:os';
@@ -67,7 +65,7 @@ export class RunningApi {
         fields: {},
         write: (line) => void this.logLines.push(line),
       }),
-      // Tests that write their requests by hand call it anything.
+      // Handwritten requests use arbitrary Host headers.
       allowedHosts: ['*'],
       ...options,
     });
@@ -99,9 +97,7 @@ export class RunningApi {
     return new RawConnection(connect(this.port, '127.0.0.1'));
   }
 
-  /**
-   * Bytes as given on a connection of their own; everything that came back until the other side closed it.
-   */
+  /** Sends raw bytes on a new connection, and returns everything received until the server closes it. */
   async raw(text: string): Promise<string> {
     const connection = this.connect();
     connection.send(text);
@@ -138,7 +134,7 @@ export class RawConnection {
     return this.received;
   }
 
-  /** Until that many bytes or this text came. */
+  /** Waits until the given text, or the given number of bytes, has been received. */
   async untilReceived(wanted: string | number): Promise<string> {
     const has = () =>
       typeof wanted === 'string' ? this.received.includes(wanted) : this.received.length >= wanted;

@@ -1,4 +1,4 @@
-/** Pods with tokens of their ServiceAccounts, at the interface of one worker. */
+/** Tests authentication with Kubernetes ServiceAccount tokens in one worker's API. */
 import { afterEach, beforeEach, expect, it } from '@jest/globals';
 import { AccessGate } from '../../../node/api/access/access-gate.js';
 import type { Grant } from '../../../platform/access/access-document.js';
@@ -35,7 +35,7 @@ const bearer = (token: string) => ({ Authorization: `Bearer ${token}` });
 const put = async (key: string, token: string) => api.put(encodeURIComponent(key), 'x', bearer(token));
 const detailOf = async (response: Response) => ((await response.json()) as { detail: string }).detail;
 
-it('lets a pod use the keys of its own namespace, from its first request on', async () => {
+it('lets a pod use the keys of its own namespace, starting with its first request', async () => {
   const token = await maker.token('shop/cart');
   expect((await put('shop/1', token)).status).toBe(201);
   const foreign = await put('shopping/1', token);
@@ -52,7 +52,7 @@ it('lets a pod use the keys of its own namespace, from its first request on', as
   });
 });
 
-it('says why a token is no good', async () => {
+it('explains why a token is rejected', async () => {
   const expired = await maker.token('shop/cart', { exp: Math.floor(wall / 1_000) - 60 });
   const stolen = await (await TokenMaker.create()).token('shop/cart');
   for (const [token, reason] of [
@@ -67,7 +67,7 @@ it('says why a token is no good', async () => {
   expect(api.store.writes).toEqual([]);
 });
 
-it('takes a token whose time has come, however early it was shown first', async () => {
+it('accepts a token once it becomes valid, even if it was rejected as too early', async () => {
   const token = await maker.token('shop/cart', { nbf: Math.floor(wall / 1_000) + 15 });
   const early = await put('shop/1', token);
   expect([early.status, await detailOf(early)]).toEqual([401, expect.stringContaining('nbf')]);
@@ -75,14 +75,14 @@ it('takes a token whose time has come, however early it was shown first', async 
   expect((await put('shop/1', token)).status).toBe(201);
 });
 
-it('takes the body of a request whose token it has to check first', async () => {
+it('receives the whole body of a request whose token must be verified first', async () => {
   const large = 'x'.repeat(300_000);
   const response = await api.put('shop%2Flarge', large, bearer(await maker.token('shop/cart')));
   expect(response.status).toBe(201);
   expect(api.store.writes.map(({ value }) => value.length)).toEqual([large.length]);
 });
 
-it('checks a batch as a whole when its client is known', async () => {
+it('authorizes every operation of a batch after verifying a new token', async () => {
   const operations = ['shop/1', 'blog/1'].map((key) => ({ op: 'put', key, value: 'x' }));
   const asked = await api.fetch('/v1/batch', {
     method: 'POST',
@@ -101,7 +101,7 @@ async function watching(token: string): Promise<Response> {
   return asked;
 }
 
-it('ends a watch when the right is taken away, and keeps it while other rules change', async () => {
+it('closes a watch on revocation, but not when unrelated rules change', async () => {
   const response = await watching(await maker.token('shop/cart'));
   gate.adopt({ ...rules, grants: [...rules.grants, { ...teams, name: 'more' }] });
   expect(api.store.watches[0]?.isStopped).toBe(false);
@@ -110,7 +110,7 @@ it('ends a watch when the right is taken away, and keeps it while other rules ch
   expect(api.store.watches[0]?.isStopped).toBe(true);
 });
 
-it('ends a watch when the key of its token is given up, and when the token ends', async () => {
+it("closes a watch when its token's signing key is removed, and when the token expires", async () => {
   const first = await watching(await maker.token('shop/cart'));
   gate.adopt({ ...rules, issuers: [(await TokenMaker.create('k2')).known] });
   await first.text();
@@ -122,7 +122,7 @@ it('ends a watch when the key of its token is given up, and when the token ends'
   expect(api.store.watches[0]?.isStopped).toBe(true);
 });
 
-it('comes into force for those who are there already', async () => {
+it('closes existing unauthenticated watches when enforcement is enabled', async () => {
   gate.adopt({ mode: 'open', grants: [], issuers: [] });
   const response = await watching('nobody');
   gate.adopt({ ...rules, mode: 'observe' });
@@ -132,10 +132,10 @@ it('comes into force for those who are there already', async () => {
   expect(api.store.watches[0]?.isStopped).toBe(true);
 });
 
-it('checks no more new tokens in a second than it can', async () => {
+it('limits the number of new tokens verified per second', async () => {
   const accounts = Array.from({ length: 230 }, (_, index) => `shop/a${index}`);
   const made = await Promise.all(accounts.map((account) => maker.token(account)));
-  // One turn of the event loop: no second passes between them.
+  // All checks run synchronously, so they fall into the same one-second window.
   const asked = made.map((token) => {
     try {
       gate.check({ authorization: `Bearer ${token}`, requestId: '', address: '' }, { type: 'view' });
@@ -148,7 +148,7 @@ it('checks no more new tokens in a second than it can', async () => {
   expect(asked.filter((code) => code === 'overloaded')).toHaveLength(30);
 });
 
-it('lets nobody use up the time for new tokens with forged ones', async () => {
+it('does not let forged tokens from one address exhaust the verification budget of others', async () => {
   const forger = await TokenMaker.create();
   const codeOf = (token: string, address: string) => {
     try {
@@ -164,7 +164,7 @@ it('lets nobody use up the time for new tokens with forged ones', async () => {
   expect([codeOf(fresh, '10.0.0.7'), codeOf(fresh, '10.0.0.8')]).toEqual(['overloaded', 'unauthenticated']);
 });
 
-it('counts views and imports too', async () => {
+it('applies rate limits to status endpoints and imports', async () => {
   const statuses = async (ask: () => Promise<Response>) => {
     const asked: number[] = [];
     for (let times = 0; times < 10; times += 1) asked.push((await ask()).status);
@@ -186,7 +186,7 @@ it('counts views and imports too', async () => {
   ]);
 });
 
-it('lets nobody ask for more than he may, and others go on', async () => {
+it('rate-limits each identity separately', async () => {
   const limits = { requestsPerSecond: 2, bytesPerSecond: Infinity };
   gate.adopt({ ...rules, grants: [{ ...teams, limits }] });
   const [cart, web] = [await maker.token('shop/cart'), await maker.token('shop/web')];

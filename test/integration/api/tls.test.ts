@@ -1,6 +1,6 @@
 /**
- * TLS and plain requests on one port, by each mode; who is let in by the cluster's key; and what breaks a
- * connection.
+ * Tests TLS and plaintext on the same port in each TLS mode, handshake failures, access with the cluster key,
+ * and the loopback bypass.
  */
 import { request } from 'node:https';
 import type { RequestOptions } from 'node:https';
@@ -71,7 +71,7 @@ describe('clients', () => {
     ['none', 200, false],
     ['optional', 200, true],
     ['required', 403, true],
-  ] as const)('may speak as the mode says: %s', async (mode, plain, hasTls) => {
+  ] as const)('are accepted or rejected according to the TLS mode %s', async (mode, plain, hasTls) => {
     const { api, tls } = await started(mode);
     api.store.rows.clear();
     const put = ask(api, '/v1/kv/a', { method: 'PUT' }, 'by TLS').then(({ status }) => status);
@@ -85,13 +85,13 @@ describe('clients', () => {
     expect(tls.takePlainAddresses()).toEqual(mode === 'none' ? [] : ['127.0.0.1']);
   });
 
-  it('are told what to do instead', async () => {
+  it('get tls-required for a plaintext request when TLS is required', async () => {
     const { api } = await started('required');
     const reply = await api.fetch('/livez');
     expect(await reply.json()).toMatchObject({ status: 403, code: 'tls-required', applied: 'nothing' });
   });
 
-  it('send many requests over one connection, in any pieces, and large values', async () => {
+  it('can send large values, and fragmented or pipelined requests, over TLS', async () => {
     const { api } = await started('optional');
     const value = 'v'.repeat(1_000_000);
     expect((await ask(api, '/v1/kv/big', { method: 'PUT' }, value)).status).toBe(201);
@@ -108,7 +108,7 @@ describe('clients', () => {
     );
   });
 
-  it('that do not read are cut off', async () => {
+  it('are disconnected when they do not read', async () => {
     const { api } = await started('optional', { bounds: { writeMs: 200 } });
     await api.put('big', 'v'.repeat(1_000_000));
     const socket = await secured(api);
@@ -120,7 +120,7 @@ describe('clients', () => {
     socket.destroy();
   });
 
-  it('lose a watch in plain once TLS is required, and none by TLS', async () => {
+  it('lose plaintext watches when TLS becomes required, and keep TLS watches', async () => {
     const { api, tls } = await started('optional');
     const begun = async (count: number) => {
       while (api.store.watches.length < count) await new Promise((resolve) => setTimeout(resolve, 2));
@@ -140,11 +140,11 @@ describe('clients', () => {
   });
 });
 
-describe('a handshake', () => {
-  it('that gets no further ends, and so does one that is none', async () => {
+describe('a TLS handshake', () => {
+  it('that stalls or is malformed closes the connection', async () => {
     const { api } = await started('required', { bounds: { headMs: 100 } });
     const hello = connect(api.port, '127.0.0.1');
-    // The head of a record whose rest never comes.
+    // The header of a TLS record whose body never arrives.
     hello.write(Buffer.from('16030100ff01', 'hex'));
     await new RawConnection(hello).untilClosed();
     const noise = connect(api.port, '127.0.0.1');
@@ -153,7 +153,7 @@ describe('a handshake', () => {
     expect((await ask(api, '/livez')).status).toBe(200);
   });
 
-  it('resumes an earlier one, at any worker of the cluster', async () => {
+  it('resumes a session on any worker of the cluster', async () => {
     const [first, second] = [await started('required'), await started('required')];
     const socket = await secured(first.api);
     const got = once(socket, 'session') as Promise<[Buffer]>;
@@ -164,7 +164,7 @@ describe('a handshake', () => {
     for (const each of [socket, again]) each.destroy();
   });
 
-  it('shows a new certificate once the file has one, and what cannot be used changes nothing', async () => {
+  it('presents a renewed certificate, and keeps the old one if the files are invalid', async () => {
     const { api, certificate } = await started('required');
     const shown = async () => {
       const socket = await secured(api);
@@ -182,7 +182,7 @@ describe('a handshake', () => {
   });
 });
 
-describe('processes of the cluster', () => {
+describe('cluster processes', () => {
   const question = (api: RunningApi) => ({
     url: api.url('/v1/status'),
     timeoutMs: 5_000,
@@ -190,7 +190,7 @@ describe('processes of the cluster', () => {
   });
 
   it.each(['none', 'optional', 'required'] as const)(
-    'come by its key, whatever clients do: %s',
+    'authenticate with the cluster key in TLS mode %s',
     async (mode) => {
       const { api } = await started(mode);
       const answer = await askProcess(keys, question(api));
@@ -206,8 +206,8 @@ describe('processes of the cluster', () => {
   });
 });
 
-describe('the local door', () => {
-  it('asks neither for TLS nor who it is, unless somebody has passed the request on', async () => {
+describe('the loopback bypass', () => {
+  it('requires neither TLS nor authentication, unless the request was proxied', async () => {
     const { api } = await started('required', { door: new LocalDoor(true) });
     expect(await plainStatus(api)).toBe(404);
     expect((await api.fetch('/v1/status')).status).toBe(200);
@@ -217,7 +217,7 @@ describe('the local door', () => {
     }
   });
 
-  it('is none for pages of other sites, those among them that may ask', async () => {
+  it('does not apply to cross-origin requests, even from allowed origins', async () => {
     const audit = { level: 'off', tell: () => undefined } as const;
     const gate = new AccessGate({ isOwn: () => false, audit });
     gate.adopt({ mode: 'enforce', grants: [], issuers: [] });

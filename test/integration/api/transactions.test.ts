@@ -1,4 +1,7 @@
-/** Transactions and counters over real sockets, each reply held against the contract. */
+/**
+ * Tests transactions and counters over real sockets. Responses are validated against the OpenAPI
+ * specification.
+ */
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from '@jest/globals';
 import { checkReply, kvPath, problemIn } from './contract.js';
 import { RunningApi } from './running-api.js';
@@ -29,7 +32,7 @@ const increment = (key: string, query: string, headers: Record<string, string> =
   api.fetch(`/v1/kv/${key}?${query}`, { method: 'POST', headers });
 
 describe('a transaction', () => {
-  it('changes all of its keys under one version, and reads what was before', async () => {
+  it('writes all keys with one version, and reads the state before the writes', async () => {
     await api.put('%7Bt%7Dlines', 'two');
     const result = await done({
       if: [
@@ -52,7 +55,7 @@ describe('a transaction', () => {
     expect(new Set([...api.store.rows.values()].map(({ version }) => version.seq)).size).toBe(1);
   });
 
-  it('that does not hold applies nothing, and shows the keys as they are', async () => {
+  it('applies nothing when a condition fails, and returns the current rows', async () => {
     await api.put('a', 'old');
     const response = await transact({ if: [{ key: 'a', version: '9-9' }], do: [{ op: 'delete', key: 'a' }] });
     const problem = await problemIn('POST', '/v1/txn', response);
@@ -64,13 +67,13 @@ describe('a transaction', () => {
     expect(api.store.rows.size).toBe(1);
   });
 
-  it('gets its first answer when it is repeated', async () => {
+  it('returns the original response to a retry', async () => {
     const body = { do: [{ op: 'increment', key: 'n', by: 1 }] };
     const first = await done(body, { 'Idempotency-Key': 'once' });
     expect(await done(body, { 'Idempotency-Key': 'once' })).toEqual({ ...first, replayed: 'true' });
   });
 
-  it('without changes is a read of several keys', async () => {
+  it('without writes is a multi-key read', async () => {
     await api.put('%7Bt%7Da', '1');
     const result = await done({ read: ['{t}a', '{t}b'] });
     expect(result).toMatchObject({ rows: [{ value: '1' }, { absent: true }] });
@@ -89,7 +92,7 @@ describe('a transaction', () => {
     ['two conditions in one', { if: [{ key: 'a', absent: true, exists: true }] }, 'malformed-body'],
     ['a fraction', { do: [{ op: 'increment', key: 'a', by: 0.5 }] }, 'malformed-body'],
     ['a list', [], 'malformed-body'],
-  ])('is refused for %s', async (_name, body, code) => {
+  ])('is rejected for %s', async (_name, body, code) => {
     expect(await problemIn('POST', '/v1/txn', await transact(body))).toMatchObject({
       code,
       applied: 'nothing',
@@ -97,7 +100,7 @@ describe('a transaction', () => {
     expect(api.store.rows.size).toBe(0);
   });
 
-  it('waits until every release that may read its entries knows them', async () => {
+  it('is unavailable until the data format supports it', async () => {
     api.store.formatVersion = 1;
     const problem = await problemIn('POST', '/v1/txn', await transact({ do: [put('a')] }));
     expect(problem).toMatchObject({ status: 501, code: 'not-enabled' });
@@ -105,7 +108,7 @@ describe('a transaction', () => {
 });
 
 describe('a counter', () => {
-  it('counts from nothing, within its bounds', async () => {
+  it('starts from zero, enforces its bounds, and requires an integer value', async () => {
     const values = [];
     for (const query of ['increment=5', 'increment=-2&min=0', 'increment=0']) {
       const body = await checkReply('POST', kvPath, await increment('hits', query));
@@ -120,7 +123,7 @@ describe('a counter', () => {
     expect(text.code).toBe('not-a-number');
   });
 
-  it('has the time that it was made with, however often it is asked for another', async () => {
+  it('keeps the TTL that it was created with, regardless of later increments', async () => {
     for (const query of ['increment=1&max=2&ttl=60', 'increment=1&max=2&ttl=6000'])
       await checkReply('POST', kvPath, await increment('minute', query));
     const left = (await api.fetch('/v1/kv/minute?expires=true')).headers.get('Kvorum-Expires-In');
@@ -138,7 +141,7 @@ describe('a counter', () => {
     ['increment=9007199254740992'],
     ['increment=1&min=a'],
     ['increment=1&ttl=0'],
-  ])('refuses ?%s', async (query) => {
+  ])('rejects ?%s', async (query) => {
     expect((await problemIn('POST', kvPath, await increment('n', query))).code).toBe('malformed-query');
   });
 });

@@ -1,4 +1,7 @@
-/** Everything that is not a key, every reply held against the contract. */
+/**
+ * Tests the endpoints other than key access: status, probes, the OpenAPI specification and metrics. Responses
+ * are validated against the specification.
+ */
 import { afterEach, beforeEach, describe, expect, it } from '@jest/globals';
 import { openApi30Document } from '../../../node/api/contract/openapi30.js';
 import { dataRoutes } from '../../../node/api/data-routes.js';
@@ -24,12 +27,12 @@ async function read(declaredPath: string, path = declaredPath): Promise<unknown>
   return JSON.parse(new TextDecoder().decode(body)) as unknown;
 }
 
-describe('views of the cluster', () => {
-  it('show the ring', async () => {
+describe('status endpoints', () => {
+  it('return the ring', async () => {
     expect(await read('/v1/ring')).toEqual(api.ring);
   });
 
-  it('show the status as this worker sees it', async () => {
+  it("return the cluster status from this worker's perspective", async () => {
     const ring = api.ring;
     if (ring !== null)
       ring.members = {
@@ -51,7 +54,7 @@ describe('views of the cluster', () => {
     });
   });
 
-  it('count a partition whose reconfiguration does not end as one that cannot be used', async () => {
+  it('count a partition with a stalled reconfiguration as unavailable', async () => {
     const [record] = api.ring?.partitions ?? [];
     if (record === undefined) throw new Error('no partition');
     record.attempt = record.epoch + 1;
@@ -63,7 +66,7 @@ describe('views of the cluster', () => {
     });
   });
 
-  it('do not call a single copy fine', async () => {
+  it('report a single replica as degraded', async () => {
     const { ring } = api;
     if (ring === null) throw new Error('no ring');
     ring.replicationFactor = 1;
@@ -74,7 +77,7 @@ describe('views of the cluster', () => {
     });
   });
 
-  it('explain a key', async () => {
+  it('explain the placement of a key', async () => {
     expect(await read('/v1/explain/{key}', '/v1/explain/some%2Fkey//%C3%A9')).toMatchObject({
       key: 'some/key//é',
       partition: 0,
@@ -90,7 +93,7 @@ describe('views of the cluster', () => {
     });
   });
 
-  it('tell what the worker acknowledged of late', async () => {
+  it('report recently acknowledged writes', async () => {
     const before = slotAt(Date.now());
     for (let key = 0; key < 3; key += 1) expect((await api.put(`key-${key}`, 'x')).status).toBe(201);
     const activity = await read('/v1/activity', `/v1/activity?since=${before}`);
@@ -105,7 +108,7 @@ describe('views of the cluster', () => {
     expect(problem).toMatchObject({ status: 400, code: 'malformed-query' });
   });
 
-  it('tell how many requests failed, whatever they asked for', async () => {
+  it('report the number of failed requests of all types', async () => {
     api.store.refusal = 'noQuorum';
     const asked = ['/v1/kv/a', '/v1/keys'].map(async (path) => (await api.fetch(path)).status);
     expect(await Promise.all(asked)).toEqual([503, 503]);
@@ -114,19 +117,22 @@ describe('views of the cluster', () => {
     expect(slots.reduce((sum, { failed }) => sum + failed, 0)).toBe(3);
   });
 
-  it('explain a key that stands in the query, as it is written', async () => {
+  it('explain a key given in the query, without normalizing it', async () => {
     for (const key of ['..', 'a/../b', 'a+b c'])
       expect(await read('/v1/explain', `/v1/explain?key=${encodeURIComponent(key)}`)).toMatchObject({ key });
     for (const path of ['/v1/explain', '/v1/explain?key=', '/v1/explain/a?key=a'])
       expect((await api.fetch(path)).status).toBe(400);
   });
 
-  it.each(['', '%', '%FF', '%00', 'k'.repeat(1_025)])('refuse to explain the key %#', async (key) => {
-    const problem = await problemIn('GET', '/v1/explain/{key}', await api.fetch(`/v1/explain/${key}`));
-    expect(problem).toMatchObject({ status: 400, code: 'malformed-key' });
-  });
+  it.each(['', '%', '%FF', '%00', 'k'.repeat(1_025)])(
+    'reject invalid key %# in an explain request',
+    async (key) => {
+      const problem = await problemIn('GET', '/v1/explain/{key}', await api.fetch(`/v1/explain/${key}`));
+      expect(problem).toMatchObject({ status: 400, code: 'malformed-key' });
+    },
+  );
 
-  it('that fail are logged, and their reason is not shown', async () => {
+  it('log an internal error without revealing its message', async () => {
     await api.stop();
     const failing = (): never => {
       throw new Error('a secret');
@@ -139,7 +145,7 @@ describe('views of the cluster', () => {
     expect(api.logLines.join()).toContain('a secret');
   });
 
-  it('are not there before the first ring', async () => {
+  it('report that the worker is starting before the initial ring', async () => {
     api.ring = null;
     expect(await read('/v1/status')).toMatchObject({ phase: 'starting', ringVersion: 0 });
     for (const [declared, path] of [
@@ -151,7 +157,7 @@ describe('views of the cluster', () => {
 });
 
 describe('probes', () => {
-  it('say ok, or what is missing', async () => {
+  it('return ok, or the reason for not being ready', async () => {
     for (const path of ['/livez', '/readyz', '/startupz']) expect(await read(path)).toEqual({ status: 'ok' });
     api.notReady = 'no ring yet';
     expect(await read('/livez')).toEqual({ status: 'ok' });
@@ -162,12 +168,12 @@ describe('probes', () => {
   });
 });
 
-describe('the contract', () => {
-  it('is served as it is', async () => {
+describe('the OpenAPI specification', () => {
+  it('is served unchanged', async () => {
     expect(await read('/openapi.json')).toEqual(JSON.parse(JSON.stringify(openApiDocument)));
   });
 
-  it('is served in OpenAPI 3.0.3 too, without a word that only 3.1 knows', async () => {
+  it('is also served as OpenAPI 3.0.3, without keywords of 3.1', async () => {
     const old = (await read('/openapi-3.0.json')) as typeof openApiDocument;
     expect(old).toMatchObject({ openapi: '3.0.3', info: { license: { name: 'Apache-2.0' } } });
     expect(Object.keys(old.paths)).toEqual(Object.keys(openApiDocument.paths));
@@ -179,7 +185,7 @@ describe('the contract', () => {
     expect(JSON.stringify(old)).not.toMatch(/"(const|contentMediaType|identifier|examples)":/);
   });
 
-  it.each([openApiDocument, openApi30Document])('can be read by generators of clients (%#)', (document) => {
+  it.each([openApiDocument, openApi30Document])('is compatible with client generators (%#)', (document) => {
     const text = JSON.stringify(document);
     expect(text).not.toMatch(/"(anyOf|oneOf)":|"type":\[|"type":"null"/);
     const operations = Object.values(document.paths as Record<string, Record<string, unknown>>).flatMap(
@@ -191,14 +197,14 @@ describe('the contract', () => {
     expect(new Set(names).size).toBe(names.length);
   });
 
-  it('has every reference it makes', () => {
+  it('defines exactly the schemas that it references', () => {
     const text = JSON.stringify(openApiDocument);
     const names = [...text.matchAll(/#\/components\/schemas\/(\w+)/g)].map((match) => match[1]);
     const defined = Object.keys(openApiDocument.components.schemas);
     expect([...new Set(names)].sort()).toEqual(defined.sort());
   });
 
-  it('lists what the index links to', async () => {
+  it('declares every path that the index links to', async () => {
     const index = (await read('/')) as { links: string[] };
     for (const link of index.links) {
       expect(Object.keys(openApiDocument.paths)).toContain(link);
@@ -242,7 +248,7 @@ describe('metrics', () => {
     expect(again).toContain('kvorum_requests_total{method="PUT",code="201"} 1');
   });
 
-  it('show the totals of the coordinator as they are when asked', async () => {
+  it("report the coordinator's counters as of the scrape", async () => {
     const metrics = new Metrics();
     const zero = { forwarded: 0, forwardsBroken: 0, retried: 0, overloaded: 0, expired: 0 };
     const counts = { inFlight: 3, ...zero, forwarded: 5 };

@@ -1,4 +1,7 @@
-/** Requests that wait for a key, over real sockets: the test plays the store, and says what is committed. */
+/**
+ * Tests blocking requests and range deletes over real sockets. The tests deliver the store's watch events by
+ * hand.
+ */
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from '@jest/globals';
 import { connect } from 'node:net';
 import { checkReply, problemIn } from './contract.js';
@@ -27,15 +30,15 @@ async function watching(): Promise<MemoryStore['watches'][number]> {
 const lock = (query: string, headers: Record<string, string> = { 'If-None-Match': '*' }) =>
   api.fetch(`/v1/kv/lock?${query}`, { method: 'PUT', body: 'me', headers });
 
-describe('a read that waits', () => {
-  it('tells a value that is another one than the client has, at once or later', async () => {
+describe('a blocking read', () => {
+  it("returns a value that differs from the client's version, immediately or after a change", async () => {
     const { headers } = await api.put('colour', 'blue');
     const tag = headers.get('ETag') ?? '';
     const other = await api.fetch('/v1/kv/colour?wait=60', { headers: { 'If-None-Match': '"3-9999"' } });
     expect(other.status).toBe(200);
     const reply = api.fetch('/v1/kv/colour?wait=60', { headers: { 'If-None-Match': tag } });
     const { sink } = await watching();
-    // Nothing has happened: it waits on.
+    // Nothing has changed, so the request keeps waiting.
     sink.live();
     await api.put('colour', 'red');
     sink.changes([]);
@@ -45,7 +48,7 @@ describe('a read that waits', () => {
     expect(api.store.watches[0]?.isStopped).toBe(true);
   });
 
-  it('sees what was written before the watch began', async () => {
+  it('sees a write that occurred before its watch started', async () => {
     const reply = api.fetch('/v1/kv/late?wait=60');
     const { sink } = await watching();
     await api.put('late', 'x');
@@ -64,7 +67,7 @@ describe('a read that waits', () => {
     expect(statuses).toEqual([503, 503]);
   });
 
-  it('ends with the answer that it has when its time is up, or this worker can watch no more', async () => {
+  it('returns the current result when the wait times out or the watch is closed', async () => {
     expect((await api.fetch('/v1/kv/never?wait=1')).status).toBe(404);
     api.store.watches.length = 0;
     const reply = api.fetch('/v1/kv/never?wait=60');
@@ -73,8 +76,8 @@ describe('a read that waits', () => {
   });
 });
 
-describe('a lock that is waited for', () => {
-  it('is had as soon as the key is free', async () => {
+describe('a blocking lock acquisition', () => {
+  it('succeeds as soon as the key is deleted', async () => {
     await api.put('lock', 'other');
     const reply = lock('ttl=15&wait=60');
     const { sink } = await watching();
@@ -85,7 +88,7 @@ describe('a lock that is waited for', () => {
     await checkReply('PUT', '/v1/kv/{key}', had);
   });
 
-  it('is not taken for a client that has left', async () => {
+  it('does not acquire the lock for a client that has disconnected', async () => {
     await api.put('lock', 'other');
     api.store.writes.length = 0;
     const socket = connect(api.port, '127.0.0.1');
@@ -109,7 +112,7 @@ describe('a lock that is waited for', () => {
     ['ttl=15&wait=5', {}],
     ['ttl=15&wait=5', { 'If-Match': '"3-1"' }],
     ['wait=5', { 'If-None-Match': '*' }],
-  ])('is refused where it makes no sense: %s', async (query, headers) => {
+  ])('rejects invalid wait options: %s', async (query, headers) => {
     expect(await problemIn('PUT', '/v1/kv/{key}', await lock(query, headers))).toMatchObject({
       status: 400,
       code: 'malformed-query',
@@ -118,14 +121,14 @@ describe('a lock that is waited for', () => {
   });
 });
 
-describe('the deletion of a range', () => {
+describe('a range delete', () => {
   const remove = async (query: string) => {
     const response = await api.fetch(`/v1/keys?${query}`, { method: 'DELETE' });
     if (response.status !== 200) return problemIn('DELETE', '/v1/keys', response);
     return JSON.parse(Buffer.from(await checkReply('DELETE', '/v1/keys', response)).toString()) as unknown;
   };
 
-  it('takes each key of it, over several pages, and no other', async () => {
+  it('deletes exactly the keys in the range, across several pages', async () => {
     for (let index = 0; index < 1_201; index += 1) await api.put(`tmp/${index}`, '');
     await api.put('tmq', 'stays');
     expect(await remove('prefix=tmp/&dryRun=true')).toEqual({ count: 1_201 });
@@ -133,7 +136,7 @@ describe('the deletion of a range', () => {
     expect([...api.store.rows.keys()]).toEqual(['tmq']);
   });
 
-  it('says how far it came if the store refuses', async () => {
+  it('fails when writes are rejected, and succeeds on retry', async () => {
     await api.put('tmp/1', '');
     api.store.refusesWrites = true;
     expect(await remove('prefix=tmp/')).toMatchObject({ code: 'no-quorum', status: 503 });
@@ -141,7 +144,7 @@ describe('the deletion of a range', () => {
     expect(await remove('prefix=tmp/')).toMatchObject({ deleted: 1 });
   });
 
-  it('never takes everything by mistake', async () => {
+  it('deletes all keys only with all=true', async () => {
     await api.put('precious', '');
     for (const query of ['', 'prefix=', 'start=', 'prefix=a&all=true', 'prefix=a&limit=2'])
       expect(await remove(query)).toMatchObject({ status: 400 });

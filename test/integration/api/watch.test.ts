@@ -1,4 +1,6 @@
-/** Watching over real sockets: the test plays the store, and says what is committed. */
+/**
+ * Tests watch streams and long polls over real sockets. The tests deliver the store's watch events by hand.
+ */
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from '@jest/globals';
 import { Change } from '../../../node/watch/change.js';
 import { formatCursor, parseCursor } from '../../../node/watch/cursor.js';
@@ -30,7 +32,7 @@ function change(kind: 'put' | 'delete', key: string, seq: number, value = ''): C
   return new Change({ kind, version: { epoch: 3, seq }, created: false, contentType: '', ...bytes });
 }
 
-/** Reads events off a stream, one at a time. */
+/** Reads server-sent events from a response, one at a time. */
 class Events {
   private text = '';
   private readonly reader;
@@ -71,8 +73,8 @@ async function open(query: string, headers: Record<string, string> = {}): Promis
   return [new Events(await response), watching];
 }
 
-describe('a stream of changes', () => {
-  it('tells what is committed, and by which id one comes back', async () => {
+describe('a watch stream', () => {
+  it('delivers committed changes, and resumes from an event ID', async () => {
     const [events, { request, sink }] = await open('prefix=users/&key=config&values=true');
     expect(request).toMatchObject({
       watched: [
@@ -96,13 +98,13 @@ describe('a stream of changes', () => {
     await again.close();
   });
 
-  it('ends its watch when the client is gone', async () => {
+  it('stops the watch when the client disconnects', async () => {
     const [events, watching] = await open('key=a');
     await events.close();
     while (!watching.isStopped) await new Promise((resolve) => setTimeout(resolve, 5));
   });
 
-  it('begins with the state, and tells no change that this has shown', async () => {
+  it('starts with the initial state, and skips changes that it already includes', async () => {
     for (const name of ['a', 'b', 'c']) await api.put(name, `first ${name}`);
     api.store.positions = new Map([[0, { epoch: 3, seq: 0 }]]);
     const [events, watching] = await open('prefix=&initial=true&values=true');
@@ -118,7 +120,7 @@ describe('a stream of changes', () => {
     watching.sink.live();
     expect(await events.next()).toMatchObject({ event: 'put', data: { value: 'second' } });
     expect((await events.next()).event).toBe('live');
-    // Its history is lost: it begins anew by itself.
+    // After a history gap, the stream restarts automatically with the current state.
     watching.sink.gone();
     expect((await events.next()).event).toBe('reset');
     (await begun(2)).sink.live();
@@ -145,21 +147,21 @@ describe('a stream of changes', () => {
     await events.close();
   });
 
-  it('says that something is missing, and ends', async () => {
+  it('reports a gap and closes', async () => {
     const [events, { sink }] = await open('key=a');
     await events.next();
     sink.gone();
     expect([(await events.next()).event, (await events.next()).event]).toEqual(['gap', 'end']);
   });
 
-  it('is answered with 410 if the history does not reach back', async () => {
+  it('returns 410 if the history since the cursor was compacted', async () => {
     const cursor = formatCursor('test', 1, new Map([[0, { epoch: 3, seq: 1 }]]));
     const response = api.fetch(`/v1/watch?key=a&since=${cursor}`);
     (await begun()).sink.gone();
     expect(await problemIn('GET', '/v1/watch', await response)).toMatchObject({ code: 'history-gone' });
   });
 
-  it('makes a slow client wait, and nobody else', async () => {
+  it('applies backpressure for a slow client, and resumes when it reads', async () => {
     const connection = api.connect();
     connection.socket.pause();
     connection.send('GET /v1/watch?key=a&values=true HTTP/1.1\r\nHost: x\r\n\r\n');
@@ -185,7 +187,7 @@ describe('a stream of changes', () => {
     ['key=a&values=maybe', 'values'],
     ['key=a&since=1.AAAA', 'cursor'],
     ['key=a&since=elsewhere', 'cursor'],
-  ])('refuses ?%s', async (query, text) => {
+  ])('rejects ?%s', async (query, text) => {
     const problem = await problemIn('GET', '/v1/watch', await api.fetch(`/v1/watch?${query}`));
     expect(problem).toMatchObject({ status: 400, code: 'malformed-query' });
     expect(problem.detail).toContain(text);
@@ -196,7 +198,7 @@ describe('a long poll', () => {
   const json = async (response: Response) =>
     JSON.parse(new TextDecoder().decode(await checkReply('GET', '/v1/watch', response))) as unknown;
 
-  it('answers with the first changes, and with none when its time is over', async () => {
+  it('returns the first changes, or none when the wait times out', async () => {
     const asked = api.fetch('/v1/watch?prefix=a&values=true&wait=20');
     const { sink } = await begun();
     sink.live();
@@ -223,7 +225,7 @@ describe('a long poll', () => {
     expect(status).toBe(503);
   });
 
-  it('tells all that is behind its cursor in one answer', async () => {
+  it('returns all changes since its cursor in one response', async () => {
     const cursor = formatCursor('test', 1, new Map([[0, { epoch: 3, seq: 1 }]]));
     const asked = api.fetch(`/v1/watch?prefix=a&wait=20&since=${cursor}`);
     const { sink } = await begun();

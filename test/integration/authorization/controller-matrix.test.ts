@@ -92,14 +92,14 @@ describe.each([
     expect(routesWithoutEntry(controller.server.listeners('request')[0], entries)).toEqual([]);
   });
 
-  it('views are public, and methods without an entry are rejected', async () => {
+  it('status endpoints are public, and methods without an entry are rejected', async () => {
     const before = backupsStarted;
     for (const { target } of [...views, ...backupViews])
       for (const method of methods) {
         const isEntry = (entry: HttpRequest) => entry.method === method && entry.target === target;
         if (mutations.some(isEntry)) continue;
         const { status } = await send(controller.port, { method, target }, null);
-        // Express answers OPTIONS by itself for a nested router.
+        // Express responds to OPTIONS automatically for a nested router.
         const rejected = method === 'OPTIONS' ? / (?:200|40[45])$/ : / 40[45]$/;
         expect(`${method} ${target} ${status}`).toMatch(readOnly.some(isEntry) ? / (?:200|307)$/ : rejected);
       }

@@ -213,7 +213,7 @@ export function serialize({ method, target, headers = {}, body = '' }: HttpReque
   return `${method} ${target} HTTP/1.1\r\n${lines.join('')}\r\n${body}`;
 }
 
-/** Resolves when a condition holds. Rejects after 20 seconds. */
+/** Resolves when a condition is met. Rejects after 20 seconds. */
 export async function until(condition: () => boolean): Promise<void> {
   const deadline = performance.now() + 20_000;
   while (!condition()) {

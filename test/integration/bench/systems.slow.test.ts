@@ -1,6 +1,6 @@
 /**
- * The systems that Kvorum is compared with, as they really answer: the load generator speaks their protocols
- * by hand, and a comparison is worth nothing if it does not do what it says.
+ * Tests the benchmark's clients against real instances of the compared systems. The load generator implements
+ * their protocols itself, so a bug in it would invalidate the comparison.
  */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -37,11 +37,11 @@ describe.each(installed)('$name', (system) => {
   });
   afterAll(() => running?.processes.stop());
 
-  it('has the doors that it announces', () => {
+  it('exposes the endpoints that it declares', () => {
     expect(doors.map(({ name }) => name)).toEqual(system.doors);
   });
 
-  it('keeps what was put through one door and shows it through each', async () => {
+  it('returns a value written through one endpoint on every endpoint', async () => {
     for (const [number, door] of doors.entries()) {
       const writing = await door.connect(0);
       const large = Buffer.alloc(50_000, `through door ${number}`);
@@ -59,7 +59,7 @@ describe.each(installed)('$name', (system) => {
     }
   });
 
-  it('notices in its sample a value that another client has written', async () => {
+  it('detects in its sample a value that another client has overwritten', async () => {
     for (const door of doors) {
       const connection = await door.connect(0);
       const keyspace = new Keyspace(20, 64);
@@ -72,14 +72,14 @@ describe.each(installed)('$name', (system) => {
     }
   });
 
-  it('is measured with all its processes', () => {
+  it('measures all of its processes', () => {
     const group = running?.processes;
     expect(group?.pids().length).toBeGreaterThanOrEqual(3);
     expect(group?.residentBytes()).toBeGreaterThan(1_000_000);
   });
 
-  it('does not count a write that the system refuses', async () => {
-    // Redis takes any key; it has no replica left that could acknowledge.
+  it('does not count a rejected write as successful', async () => {
+    // Redis accepts any key, so its replicas are killed to leave the write unacknowledged.
     const group = running?.processes;
     const replicas = system === redis ? (group?.pids().slice(1, 3) ?? []) : [];
     for (const replica of replicas) process.kill(replica, 'SIGKILL');
@@ -94,14 +94,14 @@ describe.each(installed)('$name', (system) => {
   });
 });
 
-it('what is not installed here is said, and only that is left out', () => {
+it('reports the systems that are not installed, and always includes Kvorum', () => {
   const missing = systems.filter((system) => !installed.includes(system)).map(({ needs }) => needs?.program);
   if (missing.length > 0)
     process.stderr.write(`not installed here, not compared with: ${missing.join(', ')}\n`);
   expect(installed).toContain(kvorum);
 });
 
-it('a short comparison fills every row, checks what was written and counts syncs on a majority', async () => {
+it('a short comparison fills every row, verifies the written data and counts syncs on a majority', async () => {
   const options = {
     clients: [1],
     rounds: 2,
@@ -136,7 +136,7 @@ it('a short comparison fills every row, checks what was written and counts syncs
     expect(sampleCompared).toBeGreaterThan(0);
     expect(idleCpuPercent).not.toBeNull();
     if (fsyncs === null) continue;
-    // One client, one write at a time: nobody shares a sync, and at least two disks have each write.
+    // With one sequential client no syncs are shared, and each write reaches at least two disks.
     expect(fsyncs.perWrite.reduce((sum, count) => sum + count, 0)).toBeGreaterThanOrEqual(2);
   }
   expect(lines.length).toBeGreaterThan(rows.length);
@@ -147,7 +147,7 @@ function othersMeasured(): string[] {
   return names.includes('etcd') ? [...names, 'etcd-any'] : names;
 }
 
-it('each call beside etcd has its figures on both sides', async () => {
+it('measures every API operation on both Kvorum and etcd', async () => {
   if (!installed.includes(etcd)) return;
   const shape = { rounds: 1, seconds: 0.3, watchers: 50, folder: path.join(folder, 'calls') };
   const rows = await measureCalls({ ...shape, port: await freePorts(40), say: () => undefined });

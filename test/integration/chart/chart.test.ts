@@ -1,8 +1,7 @@
 /**
- * The chart as Helm renders it: lint, every values file that is shipped, the names that people rely on,
- * rights no wider than stated, and a schema that refuses nonsense. Helm is taken from KVORUM_HELM or the
- * PATH; where there is none, what can be said without it is still tested, and the run says which part was
- * not.
+ * Tests the Helm chart: lint, every shipped values file, stable object names, minimal RBAC permissions, and
+ * the values schema. Helm is found through KVORUM_HELM or the PATH. Without it, the tests that render the
+ * chart are reported as skipped.
  */
 import { spawnSync } from 'node:child_process';
 import { readFileSync, readdirSync } from 'node:fs';
@@ -63,7 +62,7 @@ function schemaFaults(values: unknown): string {
   return ajv.validate(schema, values) ? '' : ajv.errorsText();
 }
 
-/** The defaults with one value changed, given by its path. */
+/** Returns the default values with the value at the dotted path `at` replaced. */
 function changed(at: string, value: unknown): unknown {
   const values = readYaml('charts/kvorum/values.yaml') as Record<string, unknown>;
   const steps = at.split('.');
@@ -74,7 +73,7 @@ function changed(at: string, value: unknown): unknown {
   return values;
 }
 
-/** The operator's, and those of whom may back up and restore. */
+/** The Roles for the operator, for backups and for restores. */
 const roleKinds = ['Role', 'Role', 'Role'];
 const always = ['Deployment', 'KvorumAccess', 'KvorumCluster', 'Pod', 'Service'];
 const kindsWith: Record<string, string[]> = {
@@ -124,8 +123,8 @@ const kindsWith: Record<string, string[]> = {
   'restricted-values.yaml': [...always, 'PodDisruptionBudget', 'PrometheusRule', 'ServiceMonitor'].sort(),
 };
 
-describe('the schema of the values', () => {
-  it('takes the defaults', () => {
+describe('the values schema', () => {
+  it('accepts the defaults', () => {
     expect(schemaFaults(readYaml('charts/kvorum/values.yaml'))).toBe('');
   });
 
@@ -148,13 +147,13 @@ describe('the schema of the values', () => {
     ['metrics.serviceMonitor.interval', '15'],
     ['networkPolicy.enabled', 'yes'],
     ['clusters', {}],
-  ])('refuses %s: %j', (at, value) => {
+  ])('rejects %s: %j', (at, value) => {
     expect(schemaFaults(changed(at, value))).not.toBe('');
   });
 
-  it('has a comment in values.yaml for everything that can be set', () => {
+  it('has a comment in values.yaml for every setting', () => {
     const lines = readFileSync(path.join(chart, 'values.yaml'), 'utf8').split('\n');
-    // Named by the comment of the line before them, or by what they are in Kubernetes everywhere.
+    // These settings are covered by a preceding comment or are standard Kubernetes fields.
     const plain = /^(cpu|memory|labels|annotations|podLabels|podAnnotations|tolerations|affinity)\b/;
     const uncommented = lines.filter((line, index) => {
       const key = line.trim();
@@ -167,14 +166,16 @@ describe('the schema of the values', () => {
   });
 });
 
-describe('the examples of a KvorumCluster', () => {
+describe('the KvorumCluster examples', () => {
   const definition = readYaml('charts/kvorum/crds/kvorumclusters.yaml') as {
     spec: { versions: { schema: { openAPIV3Schema: object } }[] };
   };
   const ajv = new Ajv({ allErrors: true, strict: false, validateFormats: false });
   const validate = ajv.compile(closed(definition.spec.versions[0]?.schema.openAPIV3Schema ?? {}) as object);
 
-  /** The API server drops unknown fields; here they are mistakes. */
+  /**
+   * Forbids additional properties. The API server prunes unknown fields, but in an example they are mistakes.
+   */
   function closed(value: unknown): unknown {
     if (Array.isArray(value)) return value.map(closed);
     if (typeof value !== 'object' || value === null) return value;
@@ -184,14 +185,14 @@ describe('the examples of a KvorumCluster', () => {
     return isObject && copy.description !== undefined ? { ...copy, additionalProperties: false } : copy;
   }
 
-  it.each(readdirSync(path.join(root, 'manifests/examples')))('%s fits the definition', (file) => {
+  it.each(readdirSync(path.join(root, 'manifests/examples')))('%s is valid against the CRD', (file) => {
     const example = readYaml(`manifests/examples/${file}`) as KubernetesObject;
     expect(example.kind).toBe('KvorumCluster');
     validate(example);
     expect(validate.errors ?? []).toEqual([]);
   });
 
-  it('would be refused with a field that does not exist', () => {
+  it('fail validation with an unknown field', () => {
     const example = readYaml('manifests/examples/small.yaml') as KubernetesObject;
     expect(validate({ ...example, spec: { ...example.spec, replicas: 3 } })).toBe(false);
   });
@@ -210,7 +211,7 @@ describeWith('helm')('the rendered chart', () => {
     }
   });
 
-  it('has the names that people rely on', () => {
+  it('has stable object names and labels', () => {
     expect(kindsAndNames(objects)).toEqual([
       'ClusterRole shop-kv-operator',
       'ClusterRoleBinding shop-kv-operator',
@@ -240,7 +241,7 @@ describeWith('helm')('the rendered chart', () => {
     expect(withFile.map(({ kind }) => kind).sort()).toEqual(kindsWith[file]);
   });
 
-  it('gives the image values to operator, workers and test alike', () => {
+  it('applies the image values to the operator, the workers and the test pod', () => {
     const set = ['repository=r.example/k', 'tag=v9', 'pullPolicy=Always'].flatMap((value) => [
       '--set',
       `image.${value}`,
@@ -259,7 +260,7 @@ describeWith('helm')('the rendered chart', () => {
     ]);
   });
 
-  it('makes a KvorumCluster of nothing that its definition does not know', () => {
+  it('renders a KvorumCluster with only fields that the CRD defines', () => {
     const definition = readYaml('charts/kvorum/crds/kvorumclusters.yaml') as {
       spec: {
         versions: { schema: { openAPIV3Schema: { properties: { spec: { properties: object } } } } }[];
@@ -273,7 +274,7 @@ describeWith('helm')('the rendered chart', () => {
     expect(known).toEqual(expect.arrayContaining(Object.keys(cluster?.spec ?? { none: 0 })));
   });
 
-  it('says who may do what in words that workers understand', () => {
+  it('renders valid KvorumAccess objects that workers can parse', () => {
     const everything = template('--values', path.join(chart, 'ci/everything-values.yaml'));
     const objects = everything.filter(({ kind }) => kind === 'KvorumAccess');
     expect(objects.map((object) => parseGrant(object))).toMatchObject([
@@ -289,7 +290,7 @@ describeWith('helm')('the rendered chart', () => {
     expect(objects.map((object) => fits(object))).toEqual([true, true, true, true]);
   });
 
-  it('lets applications of its own namespace in, unless told otherwise', () => {
+  it('grants access to its own namespace by default', () => {
     const own = (...options: string[]) =>
       template(...options).find(({ kind }) => kind === 'KvorumAccess')?.spec?.subjects;
     expect(own()).toEqual([{ serviceAccount: { namespace: 'shop', name: '*' } }]);
@@ -302,7 +303,7 @@ describeWith('helm')('the rendered chart', () => {
     expect(template('--set', 'cluster.plainStreams=false')).toEqual(template());
   });
 
-  it('asks for no right by wildcard or over others’ secrets, and cluster-wide only to read', () => {
+  it('requests no wildcards or unrelated Secrets, and writes only its own CRDs cluster-wide', () => {
     const roles = objects.filter(
       ({ kind, metadata }) => /^(Cluster)?Role$/.test(kind) && metadata.name.endsWith('-operator'),
     );
@@ -311,7 +312,7 @@ describeWith('helm')('the rendered chart', () => {
       expect(JSON.stringify(rules)).not.toContain('*');
       const overSecrets = rules.filter(({ resources = [] }) => resources.includes('secrets'));
       if (kind !== 'ClusterRole') {
-        // It makes the cluster key and the certificate for clients, and reads no others.
+        // The operator creates the cluster key and the serving certificate, and reads no other Secrets.
         const own = { apiGroups: [''], resources: ['secrets'] };
         expect(overSecrets).toEqual([
           { ...own, verbs: ['create'] },
@@ -340,14 +341,14 @@ describeWith('helm')('the rendered chart', () => {
     expect(JSON.stringify(rendered)).toContain('{"name":"KVORUM_CRD_FILE","value":"none"}');
   });
 
-  it('makes no object of a kind that the cluster does not know', () => {
+  it('renders monitoring objects only if their CRDs are installed', () => {
     const kinds = new Set(objects.map(({ kind }) => kind));
     expect(kinds.has('ServiceMonitor') || kinds.has('PrometheusRule')).toBe(false);
     const known = new Set(template(...monitoring).map(({ kind }) => kind));
     expect(known.has('ServiceMonitor') && known.has('PrometheusRule')).toBe(true);
   });
 
-  it('has the annotations by which a Prometheus without an operator finds the pods', () => {
+  it('has scrape annotations for a Prometheus without the Prometheus Operator', () => {
     const annotations = (options: string[]) => {
       const deployment = template(...options).find(({ kind }) => kind === 'Deployment');
       return (deployment?.spec?.template as { metadata: { annotations: object } }).metadata.annotations;
@@ -358,7 +359,7 @@ describeWith('helm')('the rendered chart', () => {
     expect(annotations(off)).toMatchObject({ ...scraped, 'prometheus.io/scrape': 'false' });
   });
 
-  it('runs operator and test under the restricted level of pod security', () => {
+  it('runs the operator and the test pod under the restricted Pod Security Standard', () => {
     const pods = [
       (objects.find(({ kind }) => kind === 'Deployment')?.spec?.template as { spec: object } | undefined)
         ?.spec,
@@ -389,7 +390,7 @@ describeWith('helm')('the rendered chart', () => {
     ['a release name that is too long', ['template', 'k'.repeat(41), chart], '40 characters'],
     ['a value that does not exist', ['template', 'kv', chart, '--set', 'cluster.worker=4'], 'worker'],
     ['a tag in the repository', ['template', 'kv', chart, '--set', 'image.repository=a:b'], 'repository'],
-  ])('refuses %s', (_, commandArguments, reason) => {
+  ])('rejects %s', (_, commandArguments, reason) => {
     const { status, stderr } = runHelm(...commandArguments);
     expect(status).not.toBe(0);
     expect(stderr).toContain(reason);

@@ -1,8 +1,7 @@
 /**
- * What the chart makes for monitoring, as Helm renders it with every toggle on: rules that Prometheus takes
- * and that speak of this release alone, dashboards unchanged, each process scraped once. And the example in
- * manifests/monitoring. Helm is taken from KVORUM_HELM or the PATH; where there is none, what can be said
- * without it is still tested.
+ * Tests the chart's monitoring objects with all options enabled, and the example in manifests/monitoring: the
+ * rules are valid and scoped to the release, the dashboards are unchanged, and each process is scraped once.
+ * Helm is found through KVORUM_HELM or the PATH. Without it, the tests that render the chart are skipped.
  */
 import { execFileSync } from 'node:child_process';
 import { existsSync, mkdtempSync, readFileSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
@@ -47,7 +46,7 @@ function rulesIn({ groups }: RulesFile): Rule[] {
   return groups.flatMap(({ rules }) => rules);
 }
 
-/** Throws what promtool says against the rules. */
+/** Validates the rules with promtool, and throws if they are invalid. */
 function checkRules(rules: RulesFile): void {
   const folder = mkdtempSync(path.join(tmpdir(), 'kvorum-chart-rules-'));
   try {
@@ -68,16 +67,16 @@ function template(...options: string[]): KubernetesObject[] {
 
 const plainRules = parse(read('charts/kvorum/files/alerts.yaml')) as RulesFile;
 
-describe('the plain rules', () => {
-  itWith('prometheus')('are taken by Prometheus', () => {
+describe('the standalone alerting rules', () => {
+  itWith('prometheus')('pass promtool validation', () => {
     checkRules(plainRules);
   });
 });
 
-describe('the example for kubectl', () => {
+describe('the kubectl example', () => {
   const files = readdirSync(example).filter((name) => name.endsWith('.yaml'));
 
-  it('names in its kustomization files that are there', () => {
+  it('lists exactly its own files in the kustomization', () => {
     const { resources, configMapGenerator } = parse(read('manifests/monitoring/kustomization.yaml')) as {
       resources: string[];
       configMapGenerator: { name: string; files: string[] }[];
@@ -90,7 +89,7 @@ describe('the example for kubectl', () => {
     expect(files.filter((file) => ![...resources, ...named, ...notForKubernetes].includes(file))).toEqual([]);
   });
 
-  it('runs both programs without rights, accounts or a file system of their own', () => {
+  it('runs Prometheus and Grafana unprivileged, with a read-only file system and minimal RBAC', () => {
     const objects = files.flatMap((file) => documents(read(`manifests/monitoring/${file}`)));
     const deployments = objects.filter(({ kind }) => kind === 'Deployment');
     expect(deployments.map(({ metadata }) => metadata.name).sort()).toEqual(['grafana', 'prometheus']);
@@ -104,7 +103,7 @@ describe('the example for kubectl', () => {
     expect(role?.rules).toEqual([{ apiGroups: [''], resources: ['pods'], verbs: ['get', 'list', 'watch'] }]);
   });
 
-  it('gives series the labels that alerts and dashboards go by', () => {
+  it('adds the labels that the alerts and dashboards use', () => {
     const scrape = parse(read('manifests/monitoring/scrape.yaml')) as {
       scrape_configs: { relabel_configs: { target_label?: string; source_labels: string[] }[] }[];
     };
@@ -113,7 +112,7 @@ describe('the example for kubectl', () => {
   });
 });
 
-describeWith('helm')('the chart with everything on', () => {
+describeWith('helm')('the chart with all options enabled', () => {
   let objects: KubernetesObject[] = [];
   beforeAll(() => {
     objects = template('--values', path.join(chart, 'ci/everything-values.yaml'));
@@ -124,7 +123,7 @@ describeWith('helm')('the chart with everything on', () => {
     return found[0];
   };
 
-  itWith('prometheus')('makes a PrometheusRule of all alerts, and Prometheus takes them', () => {
+  itWith('prometheus')('renders a valid PrometheusRule with all alerts', () => {
     const object = only('PrometheusRule');
     expect(object?.metadata).toMatchObject({ namespace: 'shop', labels: { release: 'prometheus' } });
     const rules = object?.spec as unknown as RulesFile;
@@ -132,7 +131,7 @@ describeWith('helm')('the chart with everything on', () => {
     expect(rulesIn(rules).map(({ alert }) => alert)).toEqual(rulesIn(plainRules).map(({ alert }) => alert));
   });
 
-  it('narrows the alerts to this release, and changes nothing else but where runbooks are', () => {
+  it('scopes the alerts to this release, and otherwise changes only the runbook URLs', () => {
     const rules = rulesIn(only('PrometheusRule')?.spec as unknown as RulesFile);
     rulesIn(plainRules).forEach((plain, index) => {
       const rule = rules[index];
@@ -148,7 +147,7 @@ describeWith('helm')('the chart with everything on', () => {
     });
   });
 
-  it('makes a ServiceMonitor that scrapes each process once and names it as the controller does', () => {
+  it("renders a ServiceMonitor that scrapes each process once and uses the controller's names for them", () => {
     const spec = only('ServiceMonitor')?.spec as {
       selector: object;
       endpoints: { port: string; path: string; relabelings: Relabeling[] }[];
@@ -172,7 +171,7 @@ describeWith('helm')('the chart with everything on', () => {
     });
   });
 
-  it('carries the dashboards in a ConfigMap with the label that Grafana’s sidecar looks for', () => {
+  it('renders the dashboards in a ConfigMap with the label for Grafana’s sidecar', () => {
     const object = only('ConfigMap', 'kv-dashboards');
     expect(object?.metadata.labels).toMatchObject({ grafana_dashboard: '1' });
     const names = readdirSync(path.join(chart, 'dashboards'));
@@ -181,11 +180,11 @@ describeWith('helm')('the chart with everything on', () => {
       const dashboard: unknown = JSON.parse(read(`charts/kvorum/dashboards/${name}`));
       expect(JSON.parse(object?.data?.[name] ?? '')).toEqual(dashboard);
     }
-    // What kubectl apply can note in an annotation.
+    // Size limit of the last-applied-configuration annotation that kubectl apply writes.
     expect(JSON.stringify(object).length).toBeLessThan(262_144);
   });
 
-  it('makes none of them unless it is asked to', () => {
+  it('renders no monitoring objects when they are disabled', () => {
     const off = ['serviceMonitor', 'prometheusRule'].flatMap((name) => [
       '--set',
       `metrics.${name}.enabled=false`,

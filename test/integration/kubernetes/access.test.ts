@@ -1,4 +1,4 @@
-/** Who may do what on Kubernetes: from KvorumAccess objects to the document that every worker holds. */
+/** Tests how the operator turns KvorumAccess objects into the access policy that every worker enforces. */
 import { expect, it, jest } from '@jest/globals';
 import { readRules } from '../../../platform/access/access-rules.js';
 import type { AccessRules } from '../../../platform/access/access-rules.js';
@@ -11,7 +11,7 @@ const subjects = [{ serviceAccount: { namespace: 'shop', name: 'cart' } }];
 const rules = [{ keys: ['carts/*'], verbs: ['read', 'write'] }];
 const issuer = 'https://kubernetes.default.svc';
 const key = { kty: 'EC', crv: 'P-256', kid: 'k1', x: 'eA', y: 'eQ', alg: 'ES256', use: 'sig' };
-/** From an object to all workers. */
+/** Time allowed for a change to propagate to all workers. */
 const spreadMs = 2_000;
 
 async function created(auth: string | null = 'enforce'): Promise<ModelCluster> {
@@ -44,7 +44,7 @@ function allow(cluster: ModelCluster, name: string, spec: object = {}): void {
   expect(status).toBe(201);
 }
 
-/** What all workers go by; fails if they differ. */
+/** Returns the policy that all workers enforce. Fails if their policies differ. */
 function enforced(cluster: ModelCluster): AccessRules & { version: number } {
   const held = cluster.pods().map(({ metadata }) => cluster.heldAccess.get(metadata.name));
   expect(new Set(held.map((copy) => copy?.hash)).size).toBe(1);
@@ -68,11 +68,11 @@ function told(cluster: ModelCluster, name: string) {
   };
 }
 
-it('a new cluster of which nobody says anything asks who clients are', async () => {
+it('enforces authentication by default on a new cluster', async () => {
   expect(enforced(await created(null)).mode).toBe('enforce');
 });
 
-it('an open cluster lets everybody do everything, whatever objects say', async () => {
+it('ignores KvorumAccess objects when authentication is disabled', async () => {
   const cluster = await created('open');
   allow(cluster, 'carts');
   await cluster.time.run(spreadMs);
@@ -80,7 +80,7 @@ it('an open cluster lets everybody do everything, whatever objects say', async (
   expect(told(cluster, 'carts')).toMatchObject({ ready: 'True', reason: 'Open' });
 });
 
-it('what is allowed reaches all workers, with the public keys and no secret, and says so', async () => {
+it('sends grants and only the public signing keys to all workers, and reports it in the status', async () => {
   const cluster = await created();
   expect(enforced(cluster)).toMatchObject({ mode: 'enforce', grants: [] });
   allow(cluster, 'carts');
@@ -94,7 +94,7 @@ it('what is allowed reaches all workers, with the public keys and no secret, and
   expect(told(cluster, 'elsewhere')).toEqual({});
 });
 
-it('what is taken away is gone everywhere, while everything else stays', async () => {
+it('revokes a deleted grant on all workers and keeps the others', async () => {
   const cluster = await created();
   for (const name of ['carts', 'orders']) allow(cluster, name);
   await cluster.time.run(spreadMs);
@@ -107,7 +107,7 @@ it('what is taken away is gone everywhere, while everything else stays', async (
   expect(told(cluster, 'orders')).toMatchObject({ enforcedBy: '4/4', ready: 'True' });
 });
 
-it('an object that cannot be read allows nothing and says so, and the others go on', async () => {
+it('rejects an invalid object, reports it in its status, and enforces the others', async () => {
   const cluster = await created();
   allow(cluster, 'carts');
   allow(cluster, 'broken', { rules: [{ keys: ['a*b'], verbs: ['read'] }] });
@@ -134,7 +134,7 @@ it('names an ambiguous object in the policy, for workers to report, until it is 
   expect(enforced(cluster).rejected).toBeUndefined();
 });
 
-it('the mode changes without a restart, and back, and so does what is written down', async () => {
+it('changes the authentication mode and the audit level without restarting workers', async () => {
   const cluster = await created('observe');
   const pods = () => cluster.pods().map(({ metadata }) => metadata.uid);
   const before = pods();
@@ -149,7 +149,7 @@ it('the mode changes without a restart, and back, and so does what is written do
   expect(pods()).toEqual(before);
 });
 
-it('another operator goes on with the same document', async () => {
+it('keeps the policy version across an operator failover', async () => {
   const cluster = await created();
   allow(cluster, 'carts');
   await cluster.time.run(spreadMs);
@@ -163,7 +163,7 @@ it('another operator goes on with the same document', async () => {
   expect(names(cluster)).toEqual(['carts', 'orders']);
 });
 
-it('a cluster that is made anew over old volumes is heard', async () => {
+it('supersedes the policy that workers kept from an earlier cluster on the same volumes', async () => {
   const cluster = await created();
   const old = { version: 500, hash: 'of before', body: new Uint8Array(0) };
   for (const { metadata } of cluster.pods()) cluster.heldAccess.set(metadata.name, old);
@@ -175,7 +175,7 @@ it('a cluster that is made anew over old volumes is heard', async () => {
   expect(enforced(cluster).version).toBeGreaterThan(500);
 });
 
-it('rights hold while the API server is away', async () => {
+it('keeps the policy while the API server is down', async () => {
   const cluster = await created();
   allow(cluster, 'carts');
   await cluster.time.run(spreadMs);
@@ -186,7 +186,7 @@ it('rights hold while the API server is away', async () => {
   expect(enforced(cluster)).toEqual(before);
 });
 
-it('keys that cannot be read are told, and those of before go on', async () => {
+it('reports unreadable signing keys and keeps the previous ones', async () => {
   const cluster = await created();
   const { issuers } = enforced(cluster);
   cluster.api.documents.delete('/openid/v1/jwks');

@@ -1,4 +1,4 @@
-/** What the operator relies on of an API server, through the shipping transport. */
+/** Contract tests for the API server behavior that the operator relies on, using the production transport. */
 import { afterAll, beforeAll, describe, expect, it, jest } from '@jest/globals';
 import type { ApiObject, ConfigMap, Lease } from '../../../operator/kubernetes/api/api-objects.js';
 import { isNotFound, statusOf } from '../../../operator/kubernetes/api/api-transport.js';
@@ -20,7 +20,7 @@ import { clusterOf } from '../../support/cluster-of.js';
 import { targets } from './api-targets.js';
 import type { Target } from './api-targets.js';
 
-// A busy machine is slow, and that is no failure.
+// A generous timeout, so that a busy host does not fail the tests.
 jest.setTimeout(120_000);
 
 const waitMs = 60_000;
@@ -37,14 +37,14 @@ function versionOf(reply: ApiReply): string {
   return reply.type === 'unanswered' ? '' : ((reply.body as ApiObject).metadata?.resourceVersion ?? '');
 }
 
-/** Its owner does not exist here: it would be cleared away. */
+/** Removes the owner reference. The owner does not exist here, so the object would be garbage-collected. */
 function withoutOwner(desired: DesiredObject): DesiredObject {
   const { metadata, ...rest } = desired.body as { metadata: Record<string, unknown> };
   const { ownerReferences: _owners, ...kept } = metadata;
   return { ...desired, body: { ...rest, metadata: kept } };
 }
 
-describe.each(targets)('contract of the API server ($name)', ({ open }) => {
+describe.each(targets)('API server contract ($name)', ({ open }) => {
   let target: Target;
   beforeAll(async () => {
     target = await open();
@@ -77,20 +77,20 @@ describe.each(targets)('contract of the API server ($name)', ({ open }) => {
   const mapPath = (name: string) => objectPath('configmaps', target.namespace, name);
   const maps = () => collectionPath('configmaps', target.namespace);
 
-  it('says of what is not there that it is not there, by name', async () => {
+  it('returns NotFound with the name of the missing object', async () => {
     const reply = await send('GET', mapPath('nowhere'));
     expect(isNotFound(reply, 'nowhere')).toBe(true);
     expect(isNotFound(reply, 'elsewhere')).toBe(false);
   });
 
-  it('makes a thing once', async () => {
+  it('rejects a second create of the same object', async () => {
     expect((await send('POST', maps(), configMap('once', { a: '1' }))).type).toBe('done');
     const again = await send('POST', maps(), configMap('once', { a: '2' }));
     expect(again).toMatchObject({ type: 'refused', status: 409 });
     if (again.type === 'refused') expect(statusOf(again.body).reason).toBe('AlreadyExists');
   });
 
-  it('replaces only the version that was read', async () => {
+  it('rejects an update with a stale resource version', async () => {
     const made = await send('POST', maps(), configMap('versions', { a: '1' }));
     const resourceVersion = versionOf(made);
     const next = await send(
@@ -110,7 +110,7 @@ describe.each(targets)('contract of the API server ($name)', ({ open }) => {
     expect(now).toMatchObject({ body: { data: { a: '2' } } });
   });
 
-  it('merges a patch under a version, and takes away what is null', async () => {
+  it('applies a merge patch conditionally, and removes fields set to null', async () => {
     const made = await send(
       'POST',
       maps(),
@@ -133,7 +133,7 @@ describe.each(targets)('contract of the API server ($name)', ({ open }) => {
     expect(gone.type === 'done' && (gone.body as ApiObject).metadata?.annotations).toEqual({ kept: 'b' });
   });
 
-  it('applies: makes, changes, takes away what is not applied any more', async () => {
+  it('creates, updates and removes fields with server-side apply', async () => {
     const apply = (data: Record<string, string>, metadata: object = {}) =>
       send('PATCH', mapPath('applied'), configMap('applied', data, metadata), 'application/apply-patch+yaml');
     const made = await apply({ a: '1', b: '1' });
@@ -149,7 +149,7 @@ describe.each(targets)('contract of the API server ($name)', ({ open }) => {
     expect((await apply({ a: '3' }, { resourceVersion: versionOf(less) })).type).toBe('done');
   });
 
-  it('deletes only the one that is meant', async () => {
+  it('deletes an object only if the preconditions match', async () => {
     const made = await send('POST', maps(), configMap('meant', {}));
     const remove = (preconditions: object) =>
       send('DELETE', mapPath('meant'), { apiVersion: 'v1', kind: 'DeleteOptions', preconditions });
@@ -160,7 +160,7 @@ describe.each(targets)('contract of the API server ($name)', ({ open }) => {
     expect(isNotFound(await send('GET', mapPath('meant')), 'meant')).toBe(true);
   });
 
-  it('takes the objects of a cluster, and refuses another volume template', async () => {
+  it('accepts the objects of a cluster, and rejects a changed volume claim template', async () => {
     const cluster = clusterOf({}, target.namespace);
     const facts = {
       replicas: 0,
@@ -191,7 +191,7 @@ describe.each(targets)('contract of the API server ($name)', ({ open }) => {
     await send('PATCH', path, set({}).body, 'application/apply-patch+yaml');
   });
 
-  it('shows what changes, and catches up after versions that are gone', async () => {
+  it('delivers the creation, update and deletion of matching objects to a watch cache', async () => {
     const seen = new Map<string, string | undefined>();
     const watch: ListWatch<ConfigMap> = new ListWatch<ConfigMap>({
       path: maps(),
@@ -218,7 +218,7 @@ describe.each(targets)('contract of the API server ($name)', ({ open }) => {
     watch.stop();
   });
 
-  it('tells a watch from too long ago that it is gone', async () => {
+  it('returns 410 Gone for a watch from a compacted resource version', async () => {
     await send('POST', maps(), configMap('history', {}));
     const query = { resourceVersion: target.oldVersion(), allowWatchBookmarks: 'true' };
     const told: string[] = [];
@@ -232,7 +232,7 @@ describe.each(targets)('contract of the API server ($name)', ({ open }) => {
     expect(told[0] === 'ERROR 410' || status === 410).toBe(true);
   });
 
-  it('keeps the ring document by compare-and-swap', async () => {
+  it('persists the ring with compare-and-swap', async () => {
     const owner = await send('POST', maps(), configMap('owner', {}));
     const uid = owner.type === 'done' ? ((owner.body as ApiObject).metadata?.uid ?? '') : '';
     const store = new ConfigMapRingStore({
@@ -257,11 +257,11 @@ describe.each(targets)('contract of the API server ($name)', ({ open }) => {
     expect(await swap(first.revision, 3)).toEqual({ status: 'conflict' });
     const [once, again] = [await load(), await load()];
     expect(once).toMatchObject({ status: 'loaded', record: ringOf(2, 1, 'a'), notes });
-    // Nothing has changed: nobody has to look at it anew.
+    // An unchanged ring is returned as the same object, so that callers need not process it again.
     expect(again.status === 'loaded' && once.status === 'loaded' && again.record === once.record).toBe(true);
   });
 
-  it('has one holder of a Lease, and another at once when it is given back', async () => {
+  it('elects one Lease holder, and another as soon as the Lease is released', async () => {
     const told: string[] = [];
     const followers = new Set<string>();
     const elections = ['one', 'two'].map(

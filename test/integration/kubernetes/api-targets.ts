@@ -1,6 +1,6 @@
 /**
- * The API servers that the contract is checked against: the fake one always, and a real one where
- * KVORUM_TEST_KUBECONFIG names a cluster. What holds for both is what the tests over the fake may rely on.
+ * API servers for the contract tests: always the fake one, and a real one if KVORUM_TEST_KUBECONFIG is set.
+ * Tests that use the fake may rely only on behavior that both share.
  */
 import { ClientTransport } from '../../../operator/kubernetes/api/client-transport.js';
 import { readKubeConfiguration } from '../../../operator/kubernetes/api/kube-configuration.js';
@@ -10,7 +10,7 @@ import { serveFakeApi } from '../../support/fake-api/http-face.js';
 export interface Target {
   transport: ClientTransport;
   namespace: string;
-  /** A version that is too old to be watched from. */
+  /** Returns a resource version that is too old to watch from. */
   oldVersion(): string;
   close(): Promise<void>;
 }

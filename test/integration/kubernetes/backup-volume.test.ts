@@ -1,9 +1,9 @@
-/** A PersistentVolumeClaim that backups go to, on the API server's side. */
+/** Tests the Kubernetes objects that the operator creates for a PVC backup target. */
 import { expect, it } from '@jest/globals';
 import type { StatefulSet } from '../../../operator/kubernetes/api/api-objects.js';
 import { ModelCluster } from './model-cluster.js';
 
-it('is handed out by a pod of its own while it is named, and no worker is restarted for it', async () => {
+it('serves the PVC from a dedicated pod while it is configured, without restarting workers', async () => {
   const cluster = new ModelCluster();
   const reached = async (holds: () => boolean) => {
     if ((await cluster.time.runUntil(holds, 120_000)) < 0) throw new Error(cluster.log.slice(-20).join('\n'));

@@ -1,4 +1,4 @@
-/** What the operator does with KvorumBackups and their schedules, on the API server's side. */
+/** Tests how the operator reconciles KvorumBackup and KvorumBackupSchedule objects. */
 import { beforeEach, describe, expect, it } from '@jest/globals';
 import type { BackupPhase, BackupProgress } from '../../../core/backup/backup-run.js';
 import type { Keep } from '../../../core/backup/retention.js';
@@ -17,7 +17,9 @@ const hourMs = 3_600_000;
 const group = 'apis/kvorum.dev/v1alpha1';
 const place: TargetSpec = { s3: { bucket: 'acme', prefix: '', region: '', endpoint: '' } };
 
-/** Makes a backup whenever it is asked; a test says when it ends, and how. */
+/**
+ * Fake backup controller. It starts every requested backup, and the test decides when and how each finishes.
+ */
 class BackupsAtHand {
   current: BackupProgress | null = null;
   readonly wishes: BackupWish[] = [];
@@ -125,7 +127,7 @@ async function reached(holds: () => boolean, withinMs = 20_000): Promise<void> {
 }
 
 describe('KvorumBackup', () => {
-  it('is made, and says how it went', async () => {
+  it('starts a backup and reports its progress and result', async () => {
     create('KvorumBackup', 'one', { deadline: '2h', keepUntil: '2027-03-01T00:00:00Z' });
     startKeeper();
     await reached(() => statusOf('one')?.phase === 'Running');
@@ -144,7 +146,7 @@ describe('KvorumBackup', () => {
     expect(told).toEqual(['BackupBegun: one is being made', 'BackupGood: one is good: 1.0 MB']);
   });
 
-  it('waits for the one before, and a failure is in nobody’s way', async () => {
+  it('waits for the previous backup, and starts even if that one fails', async () => {
     create('KvorumBackup', 'a', {});
     create('KvorumBackup', 'b', {});
     startKeeper();
@@ -157,7 +159,7 @@ describe('KvorumBackup', () => {
     expect(told).toContain('BackupFailed: a: AccessDenied');
   });
 
-  it('has failed where another operator takes over, which makes the next one', async () => {
+  it('is marked as failed after an operator failover, and the next backup starts', async () => {
     create('KvorumBackup', 'a', {});
     const first = startKeeper();
     await reached(() => statusOf('a')?.phase === 'Running');
@@ -167,7 +169,7 @@ describe('KvorumBackup', () => {
     await reached(() => statusOf('a')?.phase === 'Failed' && statusOf('b')?.phase === 'Running');
   });
 
-  it('is not made again when Velero brings its object back, without the status', async () => {
+  it('is not run again when Velero restores the object without its status', async () => {
     create('KvorumBackup', 'old', {}, { 'velero.io/restore-name': 'after-the-fire' });
     create('KvorumBackup', 'today', {});
     startKeeper();
@@ -176,7 +178,7 @@ describe('KvorumBackup', () => {
     expect(backups.wishes).toHaveLength(1);
   });
 
-  it('says what is missing where the cluster names no target', async () => {
+  it('fails with an explanation when the cluster has no backup target', async () => {
     target = null;
     create('KvorumBackup', 'a', {});
     startKeeper();
@@ -186,7 +188,7 @@ describe('KvorumBackup', () => {
 });
 
 describe('KvorumBackupSchedule', () => {
-  it('makes a backup when it is due, once, and deletes what is not to be kept', async () => {
+  it('creates one backup when due, and deletes the objects of expired backups', async () => {
     create('KvorumBackupSchedule', 'hourly', { schedule: '17 * * * *', keep: { hourly: 2 } });
     startKeeper();
     await reached(() => names().length === 1, hourMs);
@@ -203,7 +205,7 @@ describe('KvorumBackupSchedule', () => {
     expect(names()).toEqual(['hourly-202601010117']);
   });
 
-  it('applies the retention of all schedules in one survey per backup', async () => {
+  it('applies the retention of all schedules in one pass per backup', async () => {
     create('KvorumBackupSchedule', 'hourly', { schedule: '1 * * * *', keep: { hourly: 24 } });
     create('KvorumBackupSchedule', 'monthly', {
       schedule: '0 3 1 * *',
@@ -237,7 +239,7 @@ describe('KvorumBackupSchedule', () => {
     expect(backups.surveys.slice(2)).toMatchObject([{ daily: 2, monthly: 12 }]);
   });
 
-  it('retries a failed survey', async () => {
+  it('retries a failed retention pass', async () => {
     create('KvorumBackupSchedule', 'nightly', { schedule: '0 3 * * *', keep: { daily: 2 } });
     backups.surveyFailure = 'AccessDenied';
     startKeeper();
@@ -247,12 +249,12 @@ describe('KvorumBackupSchedule', () => {
     expect(backups.surveys).toHaveLength(2);
   });
 
-  it('goes by its time zone, and makes nothing up for a long absence', async () => {
+  it('uses its time zone, and does not catch up on all missed runs', async () => {
     create('KvorumBackupSchedule', 'nightly', { schedule: '0 3 * * *', timeZone: 'Europe/Berlin' });
     await time.run(49.5 * hourMs);
     startKeeper();
     await reached(() => names().length === 1, hourMs);
-    // In winter, three in Berlin is two in UTC.
+    // In winter, 03:00 in Berlin is 02:00 UTC.
     expect(names()).toEqual(['nightly-202601030200']);
   });
 });

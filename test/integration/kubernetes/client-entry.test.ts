@@ -8,7 +8,7 @@ import { ModelCluster, namespace } from './model-cluster.js';
 
 jest.setTimeout(120_000);
 
-/** Of this release, on a Kubernetes whose tokens can be checked. */
+/** Returns a model cluster whose API server publishes its token signing keys. */
 function kubernetes(): ModelCluster {
   const cluster = new ModelCluster();
   const issuer = 'https://kubernetes.example';
@@ -42,7 +42,7 @@ const believed = (cluster: ModelCluster) =>
   (object(cluster, 'api/v1/configmaps', 'kv-ca') as ConfigMap).data?.['ca.crt'] ?? '';
 const secured = (cluster: ModelCluster) => cluster.status.conditions?.find(({ type }) => type === 'Secured');
 
-/** What all workers have been told; undefined while they differ. */
+/** Returns the TLS mode in the workers' access policy, or undefined while they differ. */
 function tlsOf(cluster: ModelCluster): string | undefined {
   const told = cluster.pods().map(({ metadata }) => {
     const body = cluster.heldAccess.get(metadata.name)?.body;
@@ -51,7 +51,7 @@ function tlsOf(cluster: ModelCluster): string | undefined {
   return new Set(told).size === 1 ? told[0] : undefined;
 }
 
-/** Of the template: another one restarts all workers. */
+/** Returns the StatefulSet's generation. A change of its pod template would restart all workers. */
 function generation(cluster: ModelCluster): number | undefined {
   return object(cluster, 'apis/apps/v1/statefulsets', 'kv-worker').metadata.generation;
 }
@@ -62,7 +62,7 @@ const ports = (cluster: ModelCluster) =>
   );
 
 describe('a new cluster', () => {
-  it('takes clients by TLS alone, with a certificate that they can believe', async () => {
+  it('requires TLS, with a certificate that the published CA verifies', async () => {
     const cluster = await created();
     await reached(cluster, () => tlsOf(cluster) === 'required');
     expect(ports(cluster)).toEqual([80, 443]);
@@ -74,7 +74,7 @@ describe('a new cluster', () => {
     expect(secretText(cluster, 'kv-tls', 'ca.crt')).toBe(believed(cluster));
   });
 
-  it('stays so when its operator begins anew, and when its ring is lost', async () => {
+  it('still requires TLS after the operator restarts and the ring is lost', async () => {
     const cluster = await created();
     cluster.operators[0]?.kill();
     cluster.api.erase(object(cluster, 'api/v1/configmaps', 'kv-ring'));
@@ -83,7 +83,7 @@ describe('a new cluster', () => {
     expect(tlsOf(cluster)).toBe('required');
   });
 
-  it('is as open as its spec says', async () => {
+  it('disables authentication and TLS if the spec requests it', async () => {
     const cluster = await created({ clients: { auth: 'open', tls: 'none' } });
     await reached(cluster, () => tlsOf(cluster) === 'none');
     expect(ports(cluster)).toEqual([80]);
@@ -91,7 +91,7 @@ describe('a new cluster', () => {
   });
 });
 
-it('an open cluster reports it, and is secured step by step without a restart', async () => {
+it('an unsecured cluster reports its state, and can be secured step by step without a restart', async () => {
   const cluster = await created({ clients: { auth: 'open', tls: 'none' } });
   expect(secured(cluster)?.message).toMatch(/spec\.clients\.auth is open.*Enable authentication and TLS/);
   const before = generation(cluster);
@@ -105,8 +105,8 @@ it('an open cluster reports it, and is secured step by step without a restart', 
   expect(generation(cluster)).toBe(before);
 });
 
-describe('the certificate', () => {
-  it('is made anew where it is damaged, by the same authority', async () => {
+describe('the serving certificate', () => {
+  it('is reissued by the same CA when its Secret is corrupt', async () => {
     const cluster = await created();
     const [before, ca] = [certificate(cluster), believed(cluster)];
     cluster.api.update(object(cluster, 'api/v1/secrets', 'kv-tls'), (copy) => {
@@ -116,7 +116,7 @@ describe('the certificate', () => {
     expect(believed(cluster)).toBe(ca);
   });
 
-  it('is asked of cert-manager where an issuer is named', async () => {
+  it('is requested from cert-manager when an issuer is configured', async () => {
     const cluster = kubernetes();
     const issuerRef = { name: 'company-ca', kind: 'ClusterIssuer' };
     cluster.createCluster({ clients: { issuerRef, names: ['kv.example'] } });

@@ -1,4 +1,4 @@
-/** The client library on a network that fails: what the operator is told then. */
+/** Tests how the Kubernetes client transport reports network failures to the operator. */
 import http from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
@@ -42,7 +42,7 @@ afterEach(() => {
   rmSync(folder, { recursive: true });
 });
 
-/** What does not wait for time to pass. */
+/** Returns the scheduling APIs that the fake timers must leave untouched. */
 const atOnce = () => [
   'nextTick' as const,
   'queueMicrotask' as const,
@@ -53,13 +53,13 @@ const atOnce = () => [
 const get = (timeoutMs = 60_000) => transport.request({ method: 'GET', path: '/api', timeoutMs });
 
 describe('a request', () => {
-  it('shares the connection of the one before', async () => {
+  it('reuses connections', async () => {
     answer = (_request, response) => response.end('{}');
     for (let count = 0; count < 5; count += 1) expect((await get()).type).toBe('done');
     expect(connections).toBeLessThan(5);
   });
 
-  it('has an unknown outcome when no answer comes, or half of one', async () => {
+  it('has an unknown outcome when the response is missing or truncated', async () => {
     answer = () => undefined;
     expect(await get(50)).toMatchObject({ type: 'unanswered' });
     answer = (_request, response) => {
@@ -74,12 +74,12 @@ describe('a request', () => {
     expect(refused.type === 'unanswered' && refused.reason).toContain('ECONNREFUSED');
   });
 
-  it('is refused by a proxy in words', async () => {
+  it('returns the non-JSON error body of a proxy', async () => {
     answer = (_request, response) => response.writeHead(502).end('<html>');
     expect(await get()).toEqual({ type: 'refused', status: 502, body: '<html>' });
   });
 
-  it('carries the token that is in its file now', async () => {
+  it('reloads the token from its file', async () => {
     const seen: (string | undefined)[] = [];
     answer = (request, response) => {
       seen.push(request.headers.authorization);
@@ -118,7 +118,7 @@ function watch(): Told {
 const line = (name: string) => `${JSON.stringify({ type: 'ADDED', object: { metadata: { name } } })}\n`;
 
 describe('a watch', () => {
-  it('tells what came whole before it broke', async () => {
+  it('delivers the complete events of a truncated stream', async () => {
     answer = (_request, response) => {
       const bytes = Buffer.from(line('ä€😀') + line('b') + line('c').slice(0, -9));
       for (const byte of bytes) response.write(Buffer.from([byte]));
@@ -129,7 +129,7 @@ describe('a watch', () => {
     expect(told.events).toEqual(['ADDED ä€😀', 'ADDED b']);
   });
 
-  it('says by which status it was refused, and that nobody was there', async () => {
+  it('reports the HTTP status of a rejection, and status 0 for a connection failure', async () => {
     answer = (_request, response) => response.writeHead(410).end('{}');
     expect((await watch().ended)[0]).toBe(410);
     server.closeAllConnections();
@@ -137,7 +137,7 @@ describe('a watch', () => {
     expect((await watch().ended)[0]).toBe(0);
   });
 
-  it('ends when its connection is silent, as one is whose other end has gone', async () => {
+  it('closes after an idle timeout, as when the server has vanished', async () => {
     const isOpen = new Promise<void>((resolve) => {
       answer = (_request, response) => response.write(line('a'), () => resolve());
     });
@@ -149,7 +149,7 @@ describe('a watch', () => {
     expect((await told.ended)[0]).toBe(0);
   });
 
-  it('does not hide what its handler throws', async () => {
+  it('does not swallow an exception from its handler', async () => {
     answer = (_request, response) => response.write(line('a'));
     const later = queueMicrotask;
     const thrown = new Promise((resolve) => {
@@ -171,7 +171,7 @@ describe('a watch', () => {
     end();
   });
 
-  it('tells nothing more once it is not wanted', async () => {
+  it('delivers no events after it is cancelled', async () => {
     const isClosed = new Promise<void>((resolve) => {
       answer = (_request, response) => {
         response.on('close', resolve);

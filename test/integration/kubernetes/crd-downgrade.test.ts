@@ -157,7 +157,7 @@ describe('while the KvorumCluster CRD is outdated', () => {
     expect(clusterObject(cluster).spec).toMatchObject({ clients, backup });
   });
 
-  it('a cluster that is explicitly open stays open', async () => {
+  it('a cluster with authentication and TLS explicitly disabled keeps that setting', async () => {
     const cluster = newModel();
     cluster.createCluster({ clients: { auth: 'open', tls: 'none' }, backup });
     cluster.startOperator();

@@ -1,6 +1,6 @@
 /**
- * The CustomResourceDefinition: in step with the code always, and tried on a real API server where there is
- * one.
+ * Tests that the KvorumCluster CRD matches the code, and tests its validation on a real API server if one is
+ * configured.
  */
 import { afterAll, beforeAll, describe, expect, it, jest } from '@jest/globals';
 import { limitsOfCluster, parseKvorumCluster } from '../../../operator/kubernetes/objects/cluster-spec.js';
@@ -15,7 +15,7 @@ import { defaultLimits } from '../../../core/limits.js';
 import { realCluster, targets } from './api-targets.js';
 import type { Target } from './api-targets.js';
 
-// A busy machine is slow, and that is no failure.
+// A generous timeout, so that a busy host does not fail the tests.
 jest.setTimeout(120_000);
 
 interface Schema {
@@ -25,15 +25,15 @@ interface Schema {
 
 const definition = readDefinitions().kvorumclusters;
 
-/** What an empty spec becomes by the defaults of the schema. */
+/** Returns the result of applying the schema's defaults to an empty spec. */
 function defaulted(schema: Schema): unknown {
   if (schema.properties === undefined) return schema.default;
   const fields = Object.entries(schema.properties).filter(([, inner]) => inner.default !== undefined);
   return Object.fromEntries(fields.map(([name, inner]) => [name, defaulted(inner)]));
 }
 
-describe('definition of KvorumCluster', () => {
-  it('has the defaults that the operator has', () => {
+describe('the KvorumCluster CRD', () => {
+  it('has the same defaults as the operator', () => {
     const { versions } = (definition as { spec: { versions: { schema: { openAPIV3Schema: Schema } }[] } })
       .spec;
     const spec = versions[0]?.schema.openAPIV3Schema.properties?.spec;
@@ -82,7 +82,7 @@ const refusals: { what: string; spec: object; says: RegExp }[] = [
 ];
 
 if (realCluster !== undefined) {
-  describe('definition of KvorumCluster on a real API server', () => {
+  describe('the KvorumCluster CRD on a real API server', () => {
     let target: Target;
     beforeAll(async () => {
       const real = targets.find(({ name }) => name === 'real');
@@ -133,13 +133,13 @@ if (realCluster !== undefined) {
       });
     });
 
-    it.each(refusals)('refuses $what, and says why', async ({ spec, says }) => {
+    it.each(refusals)('rejects $what with an explanation', async ({ spec, says }) => {
       const reply = await patch(spec);
       expect(reply).toMatchObject({ type: 'refused', status: 422 });
       expect(explain(reply)).toMatch(says);
     });
 
-    it('is left to Helm, which installs another one over it', async () => {
+    it('can be overwritten by Helm without a field ownership conflict', async () => {
       const { transport } = target;
       const apply = (fieldManager: string, force: string, description: string) =>
         transport.request({
@@ -154,14 +154,14 @@ if (realCluster !== undefined) {
       expect(await applyDefinition(transport, definition)).toBeNull();
     });
 
-    it('takes more copies, and fewer down to three', async () => {
+    it('allows raising the replication factor, and lowering it to three', async () => {
       for (const replicationFactor of [3, 5, 3, null]) {
         const reply = await patch({ workers: 5, replicationFactor });
         expect(reply).toMatchObject({ type: 'done' });
       }
     });
 
-    it('takes what is safe, and is scaled', async () => {
+    it('accepts safe changes and supports the scale subresource', async () => {
       expect(await patch({ storage: { size: '20Gi' }, image: 'kvorum:2' })).toMatchObject({ type: 'done' });
       expect(await patch({ replicas: 6 }, '/scale')).toMatchObject({ type: 'done' });
       expect(await patch({ replicas: 2 }, '/scale')).toMatchObject({ type: 'refused', status: 422 });

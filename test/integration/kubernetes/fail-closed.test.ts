@@ -140,7 +140,7 @@ describe('a new cluster requires a token and TLS', () => {
 });
 
 describe.each([{}, { backup: '2026-12-18T03-17-02Z' }])('with restore %j, which has no target', (restore) => {
-  it('a new cluster is refused instead of starting empty', async () => {
+  it('a new cluster is rejected instead of starting empty', async () => {
     const cluster = newModel();
     cluster.createCluster({ backup, restore });
     cluster.startOperator();

@@ -1,4 +1,4 @@
-/** One scenario played under one set of faults, and what is to be said of it afterwards. */
+/** Runs an operator scenario with a given set of faults, and checks the outcome. */
 import type { ApiRequest } from '../../../operator/kubernetes/api/api-transport.js';
 import type { TransportFaults } from '../../support/fake-api/memory-transport.js';
 import { ModelCluster } from './model-cluster.js';
@@ -12,16 +12,16 @@ export interface Run {
   cluster: ModelCluster;
   checker: SafetyChecker;
   tookMs: number;
-  /** What the operator wrote from the beginning of the scenario on. */
+  /** The operator's writes since the scenario started. */
   writes: ApiRequest[];
-  /** Written before. */
+  /** Number of writes before the scenario started. */
   writesBefore: number;
 }
 
 export interface Variant {
-  /** For the operator that is there when it happens. */
+  /** Faults for the operator that is active when the scenario starts. */
   faults?: TransportFaults;
-  /** Starts another one in its place, so many ms after it began, on the view of so long before. */
+  /** Replaces the operator this many ms into the scenario. The new one sees state that is `oldByMs` stale. */
   restartAtMs?: number;
   oldByMs?: number;
   second?: boolean;
@@ -61,13 +61,14 @@ export async function play(scenario: Scenario, variant: Variant): Promise<Run> {
     cluster.startOperator({ oldVersion, ownLease: true });
   }
   await cluster.time.runUntil(() => unfinished(cluster, scenario) === '', withinMs);
-  // What is not at rest yet may still go wrong.
+  // Keeps running, because a cluster that has not settled can still violate an invariant.
   await cluster.time.run(5_000);
   await cluster.time.runUntil(() => unfinished(cluster, scenario) === '', 30_000);
   const writes = first.transport.requests.slice(writesBefore);
   return { cluster, checker, tookMs: cluster.now - begunAt, writes, writesBefore };
 }
 
+/** Returns the run's safety violations, unfinished work and lost writes. Empty if the run passed. */
 export function verdict({ cluster, checker }: Run, scenario: Scenario): string[] {
   const lost = cluster.lostWrites();
   return [
@@ -77,6 +78,7 @@ export function verdict({ cluster, checker }: Run, scenario: Scenario): string[]
   ];
 }
 
+/** Runs the scenario with each variant, and returns one line per failed variant. */
 export async function failures(scenario: Scenario, variants: [string, Variant][]): Promise<string[]> {
   const found: string[] = [];
   for (const [name, variant] of variants) {
@@ -90,8 +92,8 @@ export async function failures(scenario: Scenario, variants: [string, Variant][]
 type Moment = 'before' | 'after';
 
 /**
- * The operator is killed before or after its writes while the scenario goes on. Counted are the writes to one
- * object: those from the `first` to the `last`.
+ * Returns variants that kill the operator before or after each of its writes. Writes are numbered per object,
+ * and only those from `first` to `last` are used.
  */
 export async function kills(
   scenario: Scenario,
@@ -113,7 +115,9 @@ export async function kills(
   });
 }
 
-/** Another operator starts so many milliseconds after the scenario began, on the view of so long before. */
+/**
+ * Returns a variant that replaces the operator after `restartAtMs` with one whose state is `oldByMs` stale.
+ */
 export function onOldView(restartAtMs: number, oldByMs: number): [string, Variant] {
   return [`after ${restartAtMs} ms, older by ${oldByMs} ms`, { restartAtMs, oldByMs }];
 }

@@ -52,7 +52,7 @@ it.each([
   const cluster = await running();
   const collection = `${kvorumApi}/${resource}`;
   const example = exampleOf(resource);
-  // Without a target, each backup and restore ends at once, so that the next one gets its turn.
+  // Without a target, each backup and restore fails immediately, so that the next one is processed.
   cluster.patchSpec({ backup: null });
   const objects = parts.flatMap((part) =>
     [...jsonMutations(example[part], { depth })].map(({ text }) => ({

@@ -1,4 +1,4 @@
-/** KvorumRestores: by the operator's own parts, with workers that a test speaks for. */
+/** Tests KvorumRestore reconciliation with the real operator components and scripted worker reports. */
 import { beforeEach, describe, expect, it } from '@jest/globals';
 import { noKeys } from '../../../core/backup/key-restore-message.js';
 import type {
@@ -42,7 +42,7 @@ const timers = () => ({
   },
 });
 
-/** An operator that has just become the active one. */
+/** An operator that has just become active. */
 class Operator {
   readonly restores: KeyRestores;
   readonly transport = new MemoryTransport(api, time, {});
@@ -81,7 +81,7 @@ class Operator {
     this.keeper.stop();
   }
 
-  /** What the worker says that was ordered last. */
+  /** Delivers a report from the worker that received the latest command. */
   report(report: Partial<KeyRestoreReport>): void {
     const { worker, order } = lastWork();
     this.restores.reported(worker, {
@@ -132,7 +132,7 @@ describe('KvorumRestore', () => {
     expect(asked()).toBe(1);
   });
 
-  it('has a worker bring the keys back, and says what became of them', async () => {
+  it('has a worker restore the keys, and reports the result', async () => {
     create('one', { existing: 'replace', at: '2026-01-01T00:00:00Z' });
     const operator = new Operator();
     await reached(() => asked() === 1);
@@ -150,13 +150,13 @@ describe('KvorumRestore', () => {
     const text = '2 keys came back, such as "users/1"; 1 key had that value already';
     expect(statusOf('one')).toMatchObject({ message: text, created: 2, equal: 1, backup: '2026' });
     await reached(() => told.length === 2);
-    // Whoever may read events may not know the names of keys.
+    // Events omit key names, because their readers may not be authorized to see them.
     expect(told[1]).toBe('KeysRestored: one: 2 keys came back; 1 key had that value already');
     await time.run(10_000);
     expect(asked()).toBe(1);
   });
 
-  it('goes on with another worker, and with another operator, where the one before was', async () => {
+  it('resumes from its progress on another worker and after an operator failover', async () => {
     create('one', {});
     const first = new Operator();
     await reached(() => asked() === 1);
@@ -165,7 +165,7 @@ describe('KvorumRestore', () => {
     first.restores.disconnected(worker);
     await reached(() => asked() === 2);
     expect(lastWork().worker).not.toBe(worker);
-    // The same instant, whatever backups came since.
+    // Uses the same point in time, even if newer backups exist by now.
     expect(lastWork().order).toMatchObject({ from: 3, atMs: instantMs });
     first.report({ done: 5, counts: { ...noKeys, created: 1 } });
     await reached(() => statusOf('one')?.created === 6);
@@ -178,7 +178,7 @@ describe('KvorumRestore', () => {
     expect(statusOf('one')).toMatchObject({ created: 7, progress: '8/8' });
   });
 
-  it('says what it waits for, fails when that lasts, and is in nobody’s way then', async () => {
+  it('reports why it is waiting, eventually fails, and then lets the next restore run', async () => {
     create('a', {});
     const operator = new Operator();
     await reached(() => asked() === 1);
@@ -198,7 +198,7 @@ describe('KvorumRestore', () => {
     expect(statusOf('b')?.message).toContain('no key that begins with "users/"');
   });
 
-  it('writes no old values once more when Velero brings its object back, without the status', async () => {
+  it('is not run again when Velero restores the object without its status', async () => {
     create('old', { existing: 'replace' }, { 'velero.io/restore-name': 'after-the-fire' });
     new Operator();
     await reached(() => statusOf('old')?.phase === 'Failed');
@@ -208,7 +208,7 @@ describe('KvorumRestore', () => {
     expect(sent).toHaveLength(1);
   });
 
-  it('ends with its object', async () => {
+  it('is aborted when its object is deleted', async () => {
     create('one', {});
     const operator = new Operator();
     await reached(() => asked() === 1);

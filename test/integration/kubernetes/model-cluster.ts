@@ -1,6 +1,6 @@
 /**
- * A Kubernetes with a Kvorum cluster in it, in one process and in virtual time: the fake API server, pods
- * whose workers are simple models, and operators that are the shipping code.
+ * In-process model of a Kvorum cluster on Kubernetes, in virtual time. It combines the fake API server,
+ * simplified model workers, and the real operator code.
  */
 import type { ConfigMap, Pod } from '../../../operator/kubernetes/api/api-objects.js';
 import { defaultLimits } from '../../../core/limits.js';
@@ -33,7 +33,7 @@ export interface OperatorProcess {
   transport: MemoryTransport;
   alive: boolean;
   kill: () => void;
-  /** Reasons of the events that others have told. */
+  /** Reasons of the events that the operator loaded from earlier operators. */
   recalled: string[];
 }
 
@@ -45,7 +45,7 @@ export class ModelCluster implements WorkerDependencies {
   readonly controllers = new Map<string, ControllerInbox>();
   readonly operators: OperatorProcess[] = [];
   readonly acknowledged = new Map<number, string[]>();
-  /** By worker: who may do what, as it was told last. */
+  /** The latest access policy that each worker received. */
   readonly heldAccess = new Map<string, AccessCopy>();
   readonly log: string[] = [];
   private readonly volumes = new Map<string, string>();
@@ -71,8 +71,7 @@ export class ModelCluster implements WorkerDependencies {
     this.time.after(delayMs, run);
   }
 
-  // --- what a user does
-  // ------------------------------------------------------------------------------------------
+  // User actions
 
   createCluster(spec: object): void {
     this.must({
@@ -120,17 +119,16 @@ export class ModelCluster implements WorkerDependencies {
     return (object?.spec as { workers?: number } | undefined)?.workers ?? 0;
   }
 
-  /** The newest version at a moment. */
+  /** Returns the latest resource version at the given time. */
   versionAt(now: number): number {
     let version = 1_000;
     for (const { at, version: then } of this.versions) if (at <= now) version = then;
     return version;
   }
 
-  // --- clients
-  // ---------------------------------------------------------------------------------------------------
+  // Clients
 
-  /** Writes to every partition that is served; remembers what was acknowledged. */
+  /** Writes to every available partition and records the acknowledged writes. */
   writeAll(): void {
     for (let partition = 0; partition < (this.ring()?.partitionCount ?? 0); partition += 1) {
       const mark = `${partition}/${this.freshId()}`;
@@ -146,7 +144,7 @@ export class ModelCluster implements WorkerDependencies {
     });
   }
 
-  /** Acknowledged writes that the serving primaries do not hold. */
+  /** Returns the acknowledged writes that the current primaries do not have. */
   lostWrites(): string[] {
     return [...this.acknowledged].flatMap(([partition, marks]) => {
       const holder = [...this.workers.values()].find((worker) => worker.serves(partition));
@@ -155,8 +153,7 @@ export class ModelCluster implements WorkerDependencies {
     });
   }
 
-  // --- operators
-  // -------------------------------------------------------------------------------------------------
+  // Operators
 
   startOperator(faults: TransportFaults = {}, { managesDefinitions = false } = {}): OperatorProcess {
     const identity = `operator-${this.operators.length + 1}`;
@@ -214,7 +211,7 @@ export class ModelCluster implements WorkerDependencies {
     return started;
   }
 
-  /** A pod's address is its name here; all operators share one look. */
+  /** Calls `ended` when the operator at `address` dies. In this model, a pod's address is its name. */
   private watchOperator(address: string, ended: () => void): () => void {
     const index = Number(address.split('-')[1]) - 1;
     let isOver = false;
@@ -285,8 +282,7 @@ export class ModelCluster implements WorkerDependencies {
     this.fromWorker(worker, name, { type: 'access', storeId, bootCount, version, hash });
   }
 
-  // --- containers
-  // ------------------------------------------------------------------------------------------------
+  // Containers
 
   private containerStarted(pod: string, volume: string): void {
     if (!pod.includes('-worker-')) return;
@@ -312,7 +308,7 @@ export class ModelCluster implements WorkerDependencies {
     });
   }
 
-  /** Hands its primaries over, as long as it is let, and ends. */
+  /** Simulates a graceful shutdown: the worker hands over its primaries until a timeout, then exits. */
   private containerStopping(pod: string, done: () => void): void {
     const worker = this.workers.get(pod);
     if (worker === undefined) return done();
@@ -345,8 +341,7 @@ export class ModelCluster implements WorkerDependencies {
     return this.workloads.deadNodes.has(node);
   }
 
-  // --- what the model workers need
-  // -------------------------------------------------------------------------------
+  // `WorkerDependencies` implementation
 
   freshId(): string {
     this.names += 1;

@@ -1,7 +1,7 @@
 /**
- * The operator under faults: killed around its writes, started on an old view, and two of them at once.
- * Whatever happens, the end is the same, and nothing that it does on the way leaves a partition with fewer
- * than two level voters. More of these faults are in operator-faults.slow.test.ts.
+ * Tests the operator under faults: it is killed around its writes, starts with stale state, or runs twice
+ * concurrently. It must always converge to the same state, and never leave a partition with fewer than two
+ * in-sync voters. See operator-faults.slow.test.ts for more faults.
  */
 import { describe, expect, it } from '@jest/globals';
 import { isPodReady } from '../../../operator/kubernetes/api/api-objects.js';
@@ -12,7 +12,7 @@ const timeoutMs = 240_000;
 
 describe.each(scenarios)('operator under faults: $name', (scenario) => {
   it(
-    'comes to its end, and writes no more than it must',
+    'converges with a bounded number of writes',
     async () => {
       const run = await play(scenario, {});
       expect(verdict(run, scenario)).toEqual([]);
@@ -24,7 +24,7 @@ describe.each(scenarios)('operator under faults: $name', (scenario) => {
   );
 
   it(
-    'is killed after its first write to each object',
+    'converges when killed after its first write to each object',
     async () => {
       const variants = await kills(scenario, ['after'], 1, 1);
       expect(variants.length).toBeGreaterThan(0);
@@ -34,7 +34,7 @@ describe.each(scenarios)('operator under faults: $name', (scenario) => {
   );
 
   it(
-    'starts on a view from before',
+    'converges when restarted with stale state',
     async () => {
       const variants = [onOldView(0, 60_000), onOldView(1_000, 60_000), onOldView(3_000, 2_000)];
       expect(await failures(scenario, variants)).toEqual([]);
@@ -43,7 +43,7 @@ describe.each(scenarios)('operator under faults: $name', (scenario) => {
   );
 
   it(
-    'is there twice',
+    'converges when two operators are active',
     async () => {
       expect(await failures(scenario, [['two at once', { second: true }]])).toEqual([]);
     },

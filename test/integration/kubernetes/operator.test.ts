@@ -1,4 +1,4 @@
-/** What the operator does for a user, one task at a time. */
+/** Tests each of the operator's user-facing tasks on a model cluster. */
 import { describe, expect, it, jest } from '@jest/globals';
 import { unheardMax } from '../../../core/control/ring/epoch-clock.js';
 import { isPodReady } from '../../../operator/kubernetes/api/api-objects.js';
@@ -8,7 +8,7 @@ import type { OperatorProcess } from './model-cluster.js';
 import { SafetyChecker } from './safety-checker.js';
 import { unfinished } from './scenarios.js';
 
-// A busy machine is slow, and that is no failure.
+// A generous timeout, so that a busy host does not fail the tests.
 jest.setTimeout(120_000);
 
 interface Created {
@@ -29,7 +29,7 @@ async function created(spec: object = {}): Promise<Created> {
   return { cluster, checker, operator };
 }
 
-/** Answers how long it took. */
+/** Runs the model until `holds` returns true. Returns the elapsed virtual time in milliseconds. */
 async function reached(cluster: ModelCluster, holds: () => boolean, withinMs = 120_000): Promise<number> {
   const took = await cluster.time.runUntil(holds, withinMs);
   if (took < 0)
@@ -41,7 +41,7 @@ async function reached(cluster: ModelCluster, holds: () => boolean, withinMs = 1
 
 const images = (cluster: ModelCluster) => cluster.pods().map((pod) => pod.spec?.containers?.[0]?.image);
 
-/** Of the operator that started first. */
+/** Sets the pod status of the first operator, creating the pod if necessary. */
 function setOperatorPod(cluster: ModelCluster, status: object): void {
   const metadata = { name: 'operator-1' };
   const body = { apiVersion: 'v1', kind: 'Pod', metadata, spec: {}, status: {} };
@@ -62,7 +62,7 @@ function events(cluster: ModelCluster): string[] {
 }
 
 describe('operator', () => {
-  it('tells the story of a new cluster', async () => {
+  it('reports the status, conditions and events of a new cluster', async () => {
     const { cluster } = await created();
     await reached(cluster, () => cluster.status.phase === 'Running');
     expect(cluster.status).toMatchObject({
@@ -88,7 +88,7 @@ describe('operator', () => {
     expect(events(cluster)).toEqual(expect.arrayContaining(['Created', 'RingCreated', 'PartitionsReady']));
   });
 
-  it('restarts workers one at a time, and none before it leads nothing', async () => {
+  it('restarts workers one at a time, each after handing over its primaries', async () => {
     const { cluster, checker } = await created();
     const deleted: string[] = [];
     let unready = 0;
@@ -110,7 +110,7 @@ describe('operator', () => {
     expect(checker.violations).toEqual([]);
   });
 
-  it('stops the rollout of an image that does not work, and goes on with a corrected one', async () => {
+  it('halts the rollout of a broken image, and resumes with a corrected one', async () => {
     const { cluster, checker } = await created();
     cluster.patchSpec({ image: 'kvorum:broken' });
     await reached(cluster, () => cluster.status.phase === 'Upgrade stopped');
@@ -127,7 +127,7 @@ describe('operator', () => {
     expect(checker.violations).toEqual([]);
   });
 
-  it('goes back to the image before', async () => {
+  it('rolls back to the previous image', async () => {
     const { cluster, checker } = await created();
     cluster.patchSpec({ image: 'kvorum:broken' });
     await reached(cluster, () => cluster.status.phase === 'Upgrade stopped');
@@ -137,7 +137,7 @@ describe('operator', () => {
     expect(checker.violations).toEqual([]);
   });
 
-  it('begins with an image that does not work, and recovers with one that does', async () => {
+  it('recovers a cluster that was created with a broken image', async () => {
     const cluster = new ModelCluster();
     cluster.createCluster({ image: 'kvorum:broken' });
     cluster.startOperator();
@@ -147,7 +147,7 @@ describe('operator', () => {
     await reached(cluster, () => cluster.condition('Ready') === 'True');
   });
 
-  it('changes nothing while it is paused, yet fails over', async () => {
+  it('changes nothing while paused, but still fails over', async () => {
     const { cluster } = await created();
     cluster.patchSpec({ paused: true, image: 'kvorum:2', workers: 6 });
     await cluster.time.run(10_000);
@@ -163,7 +163,7 @@ describe('operator', () => {
     await reached(cluster, () => cluster.pods().length === 6);
   });
 
-  it('takes the workers of a lost node out of service long before Kubernetes does', async () => {
+  it('marks the workers of a failed node as not ready long before Kubernetes does', async () => {
     const { cluster } = await created();
     const pod = cluster.pods()[1];
     const isReady = () =>
@@ -175,7 +175,7 @@ describe('operator', () => {
     await reached(cluster, () => cluster.condition('Ready') === 'True');
   });
 
-  it('keeps a volume that other nodes can reach, though its pod waits for one with room', async () => {
+  it('keeps a network volume while its pod waits for a node with capacity', async () => {
     const { cluster } = await created();
     const claim = () => cluster.api.find('api/v1/persistentvolumeclaims', 'data-kv-worker-1')?.metadata.uid;
     const [before, pod] = [claim(), cluster.pods().find(({ metadata }) => metadata.name === 'kv-worker-1')];
@@ -189,7 +189,7 @@ describe('operator', () => {
     expect(events(cluster)).not.toContain('VolumeReplaced');
   });
 
-  it('grows volumes, and says where it cannot', async () => {
+  it('expands volumes, and reports when that is not possible', async () => {
     const { cluster } = await created();
     cluster.patchSpec({ storage: { size: '20Gi' } });
     await reached(cluster, () => claims(cluster).every((size) => size === '20Gi'));
@@ -203,7 +203,7 @@ describe('operator', () => {
     expect(claims(cluster).every((size) => size === '20Gi')).toBe(true);
   });
 
-  it('keeps removed workers in the ring until they have ended, and misses none of them', async () => {
+  it('keeps removed workers in the ring until they exit, without reporting them as failed', async () => {
     const { cluster, checker } = await created({ workers: 6 });
     const alone: string[] = [];
     cluster.api.listen(() => {
@@ -219,7 +219,7 @@ describe('operator', () => {
     expect(checker.violations).toEqual([]);
   });
 
-  it('never goes below what the partitions need', async () => {
+  it('rejects scaling below the replication factor', async () => {
     const { cluster } = await created();
     cluster.patchSpec({ workers: 2 });
     await cluster.time.run(10_000);
@@ -227,7 +227,7 @@ describe('operator', () => {
     expect(cluster.pods()).toHaveLength(4);
   });
 
-  it('keeps as many copies as there are workers, up to three, and raises what was chosen', async () => {
+  it('raises the replication factor with the worker count up to three, and further on request', async () => {
     const { cluster, checker } = await created({ workers: 1 });
     const copies = () => new Set(cluster.ring()?.partitions.map(({ voters }) => voters.length));
     expect(copies()).toEqual(new Set([1]));
@@ -244,7 +244,7 @@ describe('operator', () => {
     expect(checker.violations).toEqual([]);
   });
 
-  it('takes over within ten seconds when the active one is gone', async () => {
+  it('takes over within ten seconds when the active operator dies', async () => {
     const { cluster, operator } = await created();
     const standby = cluster.startOperator();
     await cluster.time.run(3_000);
@@ -254,7 +254,7 @@ describe('operator', () => {
     expect(await reached(cluster, () => standby.operator.isActive)).toBeLessThan(10_000);
   });
 
-  it('knows what the one before it has told', async () => {
+  it('loads the events of the previous operator', async () => {
     const { cluster, operator } = await created();
     await cluster.time.run(2_000);
     expect(operator.recalled).toEqual([]);
@@ -264,11 +264,11 @@ describe('operator', () => {
     expect(standby.recalled).toEqual(expect.arrayContaining(['Created', 'RingCreated']));
   });
 
-  it('takes over within two seconds when the kubelet says that the active one has crashed', async () => {
+  it('takes over within two seconds when the kubelet reports that the active operator crashed', async () => {
     const { cluster, operator } = await created();
     const standby = cluster.startOperator();
     const ended = { terminated: { reason: 'Error', exitCode: 137 } };
-    // It crashed once before, and runs again.
+    // The operator crashed once in the past and is running again.
     setOperatorPod(cluster, {
       containerStatuses: [{ name: 'operator', state: { running: {} }, lastState: ended }],
     });
@@ -282,7 +282,7 @@ describe('operator', () => {
     expect(await reached(cluster, () => standby.operator.isActive)).toBeLessThan(2_000);
   });
 
-  it('takes over at once when connections to the active one break, and are refused', async () => {
+  it('takes over immediately when connections to the active operator break and are refused', async () => {
     const { cluster, operator } = await created();
     setOperatorPod(cluster, { podIP: 'operator-1', containerStatuses: [{ state: { running: {} } }] });
     const standby = cluster.startOperator();
@@ -292,7 +292,7 @@ describe('operator', () => {
     expect(await reached(cluster, () => standby.operator.isActive)).toBeLessThan(50);
   });
 
-  it('takes over within two seconds when the pod of the active one was deleted by force', async () => {
+  it("takes over within two seconds when the active operator's pod is force-deleted", async () => {
     const { cluster, operator } = await created();
     setOperatorPod(cluster, { containerStatuses: [{ state: { running: {} } }] });
     const standby = cluster.startOperator();
@@ -304,14 +304,14 @@ describe('operator', () => {
     expect(await reached(cluster, () => standby.operator.isActive)).toBeLessThan(2_000);
   });
 
-  it('leaves an active one alone that is no pod', async () => {
+  it('does not take over from an active operator that has no pod', async () => {
     const { cluster } = await created();
     const standby = cluster.startOperator();
     await cluster.time.run(10_000);
     expect(standby.operator.isActive).toBe(false);
   });
 
-  it('hands the Lease over at once when it is told to stop', async () => {
+  it('releases the Lease immediately on shutdown', async () => {
     const { cluster, operator } = await created();
     const standby = cluster.startOperator();
     await cluster.time.run(3_000);
@@ -320,7 +320,7 @@ describe('operator', () => {
     expect(operator.operator.isActive).toBe(false);
   });
 
-  it('ends what it moves before it hands the Lease over', async () => {
+  it('completes pending reconfigurations before it releases the Lease', async () => {
     const { cluster, operator } = await created();
     const isBetween = () => cluster.ring()?.partitions.some(({ attempt, epoch }) => attempt > epoch) === true;
     cluster.patchSpec({ image: 'kvorum:2' });
@@ -330,7 +330,7 @@ describe('operator', () => {
     expect(isBetween()).toBe(false);
   });
 
-  it('stops to act when it cannot renew its Lease, and goes on when it can', async () => {
+  it('steps down when it cannot renew its Lease, and resumes when it can', async () => {
     const { cluster, operator } = await created();
     operator.transport.down = true;
     await cluster.time.run(8_000);
@@ -340,7 +340,7 @@ describe('operator', () => {
     await reached(cluster, () => cluster.condition('Ready') === 'True');
   });
 
-  it('finds all data when it is installed anew over the volumes', async () => {
+  it('recovers all data when reinstalled on the existing volumes', async () => {
     const { cluster, operator } = await created({ workers: 6 });
     const ring = cluster.ring();
     const object = cluster.api.find('apis/kvorum.dev/v1alpha1/kvorumclusters', 'kv');
@@ -350,7 +350,7 @@ describe('operator', () => {
     expect(cluster.pods()).toEqual([]);
     expect(cluster.ring()).toBeNull();
     expect(claims(cluster)).toHaveLength(6);
-    // With fewer workers than before: those with a volume are all brought back first.
+    // Requests fewer workers than before. All workers that have a volume are started first.
     cluster.createCluster({ workers: 4 });
     cluster.startOperator();
     await reached(cluster, () => cluster.condition('Ready') === 'True' && cluster.pods().length === 4);
@@ -358,7 +358,7 @@ describe('operator', () => {
     expect(cluster.lostWrites()).toEqual([]);
   });
 
-  it('does not touch anything of a cluster that is being deleted', async () => {
+  it('does not recreate the objects of a deleted cluster', async () => {
     const { cluster, operator } = await created();
     const object = cluster.api.find('apis/kvorum.dev/v1alpha1/kvorumclusters', 'kv');
     if (object !== undefined) cluster.api.erase(object);
@@ -369,14 +369,14 @@ describe('operator', () => {
   });
 });
 
-describe('checker of the operator', () => {
-  it('sees pods that are ended while they are needed', async () => {
+describe('the safety checker', () => {
+  it('detects the termination of pods that are still needed', async () => {
     const { cluster, checker } = await created();
     for (const pod of cluster.pods().slice(0, 2)) cluster.api.terminate(pod, null);
     expect(checker.violations.length).toBeGreaterThan(0);
   });
 
-  it('sees workers that are removed with what they hold', async () => {
+  it('detects the removal of workers that still have replicas', async () => {
     const { cluster, checker } = await created();
     const set = cluster.api.find('apis/apps/v1/statefulsets', 'kv-worker');
     if (set !== undefined)
@@ -384,7 +384,7 @@ describe('checker of the operator', () => {
     expect(checker.violations[0]).toMatch(/kv-worker-3 is removed and still holds replicas/);
   });
 
-  it('sees what is not finished', async () => {
+  it('detects a scenario that has not converged', async () => {
     const { cluster } = await created();
     const scenario = { name: '', spec: {}, begin: () => undefined, workers: 5 };
     expect(unfinished(cluster, scenario)).toBe('4 pods are ready');

@@ -1,4 +1,4 @@
-/** The operator takes over the objects of release 0.2.0, and leaves objects that 0.2.0 can take back. */
+/** Tests that the operator adopts the objects of release 0.2.0, and keeps them compatible with a rollback. */
 import { expect, it, jest } from '@jest/globals';
 import type { StatefulSet } from '../../../operator/kubernetes/api/api-objects.js';
 import { workerLabels, conditionOf, killOperators, newModel } from './secured-model.js';
@@ -40,7 +40,7 @@ it('keeps an immutable claim template without the Velero label, and labels new P
   await until(cluster, () => claim().metadata.labels?.['velero.io/exclude-from-backup'] === 'true');
 });
 
-it('secures a cluster that was open by default, and keeps it secured after a rollback', async () => {
+it('secures a cluster that was unauthenticated by default, and keeps it secured after a rollback', async () => {
   const cluster = await withoutOperator({ clients: { auth: 'open', tls: 'none' } });
   const ring = () => stored(cluster, 'api/v1/configmaps', 'kv-ring');
   for (const object of [ring(), ...cluster.pods()])

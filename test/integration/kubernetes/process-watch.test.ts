@@ -1,4 +1,7 @@
-/** A process that ends is told from one that only breaks connections, and from one that was never reached. */
+/**
+ * Tests that `watchProcess` distinguishes a process that exited from broken connections and from an
+ * unreachable one.
+ */
 import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { createServer } from 'node:net';
 import type { AddressInfo, Server, Socket } from 'node:net';
@@ -52,8 +55,8 @@ afterEach(() => {
   breakAll();
 });
 
-describe('watching a process', () => {
-  it('tells of its end, and not of connections that break', async () => {
+describe('watchProcess', () => {
+  it('reports an exit, but not a broken connection', async () => {
     const server = await listening();
     let told = 0;
     const first = connected(server);
@@ -75,20 +78,20 @@ describe('watching a process', () => {
     expect(told).toBe(1);
   });
 
-  it('says nothing of one that refused from the beginning: who refuses may be in between', async () => {
+  it('does not report a process that was never reachable, because a middlebox may be refusing', async () => {
     const server = await listening();
     const port = portOf(server);
     await new Promise((resolve) => server.close(resolve));
     let told = 0;
     ends.push(watchProcess({ host, port }, () => (told += 1)));
-    // It goes on trying: one that comes later is watched all the same.
+    // The watch keeps retrying, so it connects to a process that starts later.
     await disconnected();
     const later = await listening(port);
     await connected(later);
     expect(told).toBe(0);
   });
 
-  it('is over when it is not wanted any more', async () => {
+  it('stops when it is cancelled', async () => {
     const server = await listening();
     let told = 0;
     const first = connected(server);
@@ -101,10 +104,10 @@ describe('watching a process', () => {
     expect([told, dialed.length]).toEqual([0, 1]);
   });
 
-  it('does not connect again and again to what ends every connection at once', async () => {
+  it('does not reconnect in a tight loop when connections close immediately', async () => {
     const server = await listening();
     server.on('connection', (socket: Socket) => socket.destroy());
-    // The clock stands still, so that the connection is short-lived on a slow machine too.
+    // Freezes the clock, so that the connection counts as short-lived even on a slow host.
     const clock = jest.spyOn(performance, 'now').mockReturnValue(0);
     ends.push(() => clock.mockRestore());
     ends.push(watchProcess({ host, port: portOf(server) }, () => undefined));

@@ -1,7 +1,7 @@
 /**
- * Checks what operators do, at the moment they do it: no pod is ended on purpose, and no worker taken out of
- * the StatefulSet, that leaves a partition with fewer than two level voters; no ring is written that a
- * majority does not hold.
+ * Checks each operator action when it happens. Terminating a pod must not leave a partition with fewer than
+ * two in-sync voters, a worker removed from the StatefulSet must have no replicas, and a new ring
+ * configuration requires an in-sync majority.
  */
 import type { StatefulSet } from '../../../operator/kubernetes/api/api-objects.js';
 import { isTerminating } from '../../../operator/kubernetes/api/api-objects.js';
@@ -12,7 +12,7 @@ import type { ModelCluster } from './model-cluster.js';
 
 export class SafetyChecker {
   readonly violations: string[] = [];
-  /** What the test itself does is not the operator's. */
+  /** Set while the test itself terminates pods, so that this is not attributed to the operator. */
   suspended = false;
   private ring: RingRecord | null = null;
   private readonly ending = new Set<string>();

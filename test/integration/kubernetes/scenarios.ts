@@ -1,19 +1,19 @@
-/** What happens to a cluster, and how it must look when all is over. */
+/** Operator scenarios: a change or a failure, and the state to which the cluster must converge. */
 import { isPodReady, isTerminating } from '../../../operator/kubernetes/api/api-objects.js';
 import type { ModelCluster } from './model-cluster.js';
 import type { SafetyChecker } from './safety-checker.js';
 
 export interface Scenario {
   name: string;
-  /** Of the cluster before it begins; null if it begins with nothing. */
+  /** Spec of the initial cluster, or null if the scenario starts without one. */
   spec: object | null;
   begin: (cluster: ModelCluster, checker: SafetyChecker) => void;
-  /** What differs from a healthy cluster at the end. */
+  /** Expected number of workers at the end. */
   workers: number;
   image?: string;
-  /** Volumes are disks in the nodes. */
+  /** Whether volumes are local to their nodes. */
   localVolumes?: boolean;
-  /** Workers that are not there at the end. */
+  /** Number of workers that are expected to stay down. */
   missing?: number;
 }
 
@@ -79,7 +79,7 @@ export const scenarios: Scenario[] = [
   },
 ];
 
-/** What is not yet as it must be at the end; '' if all is. */
+/** Returns how the cluster differs from the scenario's expected final state, or '' if it matches. */
 export function unfinished(cluster: ModelCluster, scenario: Scenario): string {
   const { workers, missing = 0, image = 'kvorum:1' } = scenario;
   const pods = cluster.pods().filter((pod) => !isTerminating(pod));

@@ -1,4 +1,4 @@
-/** Test restores of a schedule: the Jobs that they are, on the API server's side. */
+/** Tests the Jobs that the operator creates for the test restores of a backup schedule. */
 import { beforeEach, describe, expect, it } from '@jest/globals';
 import { parseBackup, parseSchedule } from '../../../operator/kubernetes/backups/backup-objects.js';
 import type { Job } from '../../../operator/kubernetes/backups/test-restore-job.js';
@@ -45,7 +45,7 @@ function createBackup(name: string, status: object): void {
   api.handle({ method: 'PATCH', path, query: {}, body: { status }, contentType });
 }
 
-/** Looks after them for so long. */
+/** Reconciles once per simulated minute for `durationMs`. */
 async function keep(tests: TestRestores, durationMs: number): Promise<void> {
   for (let passed = 0; passed < durationMs; passed += 60_000) {
     const schedules = api.all(`${group}/kvorumbackupschedules`).map((one) => parseSchedule(one as object));
@@ -68,7 +68,7 @@ function started(): TestRestores {
   });
 }
 
-/** As the Job's controller and the program in its pod would. */
+/** Completes the Job as the Job controller and its pod would. A null report leaves no termination message. */
 function end(report: object | null): void {
   const [job] = api.all(jobs);
   if (job === undefined) throw new Error('there is no Job');
@@ -89,7 +89,7 @@ const backupStatus = (name: string) =>
   api.find(`${group}/kvorumbackups`, name)?.status as { conditions?: { type: string; status: string }[] };
 
 describe('a test restore', () => {
-  it('is of the newest good backup, tells how it went, and comes again after a week', async () => {
+  it('restores the latest successful backup, reports the result, and repeats after a week', async () => {
     createBackup('old', { phase: 'Good', id: '2026-01' });
     createBackup('new', { phase: 'Good', id: '2026-02', conditions: [{ type: 'Complete', status: 'True' }] });
     createBackup('bad', { phase: 'Partial', id: '2026-03' });
@@ -101,7 +101,7 @@ describe('a test restore', () => {
     expect(pod?.containers?.[0]?.args?.slice(0, 5)).toEqual([
       ...['--from', 's3://acme?region=eu', '--store', 'default/kv', '--scratch'],
     ]);
-    // All keys once: 40 GiB hold each of them twice.
+    // Space for one replica of all data: 40 GiB of volumes at a replication factor of 2.
     const volume = pod?.volumes?.find(({ name }) => name === 'scratch');
     expect(volume?.ephemeral?.volumeClaimTemplate?.spec?.resources?.requests?.storage).toBe(
       String(20 * 2 ** 30),
@@ -117,14 +117,14 @@ describe('a test restore', () => {
     await time.run(6 * dayMs);
     await keep(tests, 120_000);
     expect(api.all(jobs)).toEqual([]);
-    // Another operator goes by what was written.
+    // A new operator continues from the persisted status.
     await time.run(dayMs);
     await keep(started(), 120_000);
     expect(api.all(jobs)).toHaveLength(1);
     expect(measured.testLateMs(startOfTime + time.now())).toBe(0);
   });
 
-  it('that fails is told, tried again the next day, and late in the end', async () => {
+  it('reports a failure, retries the next day, and eventually counts as overdue', async () => {
     createBackup('one', { phase: 'Good', id: '2026-01' });
     const tests = started();
     for (const report of [{ reason: 'p003 is missing' }, null]) {

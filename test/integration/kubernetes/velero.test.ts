@@ -1,8 +1,8 @@
-/** What of a cluster stays out of the backups that Velero makes of its objects. */
+/** Tests the labels that exclude a cluster's ring and volumes from Velero backups. */
 import { expect, it, jest } from '@jest/globals';
 import { ModelCluster } from './model-cluster.js';
 
-// A busy machine is slow, and that is no failure.
+// A generous timeout, so that a busy host does not fail the tests.
 jest.setTimeout(120_000);
 
 const label = 'velero.io/exclude-from-backup';
@@ -15,7 +15,7 @@ async function reached(holds: () => boolean): Promise<void> {
   if ((await cluster.time.runUntil(holds, 120_000)) < 0) throw new Error(cluster.log.slice(-20).join('\n'));
 }
 
-it('labels the ring and the volumes, old ones too, and goes on where it may not', async () => {
+it('labels the ring and all volumes, including existing ones, and tolerates a missing permission', async () => {
   cluster = new ModelCluster();
   cluster.createCluster({});
   const operator = cluster.startOperator();

@@ -1,7 +1,4 @@
-/**
- * Virtual time for code that waits for promises: what a settled promise sets going runs before the next
- * event.
- */
+/** Virtual time for asynchronous code. The continuations of a settled promise run before the next event. */
 import type { VirtualTime } from '../../support/fake-api/memory-transport.js';
 
 interface Event {
@@ -25,7 +22,7 @@ export class EventQueue implements VirtualTime {
     const event = { at: this.time + Math.max(0, delayMs), order: this.order, run };
     let low = 0;
     let high = this.events.length;
-    // Latest first, so that the next one is taken from the end.
+    // Sorted latest first, so that the next event can be popped from the end.
     while (low < high) {
       const middle = (low + high) >> 1;
       if ((this.events[middle]?.at ?? 0) > event.at) low = middle + 1;
@@ -44,7 +41,7 @@ export class EventQueue implements VirtualTime {
     this.time = end;
   }
 
-  /** Answers how long it took, or -1 if it did not come about. */
+  /** Runs until `reached` returns true. Returns the elapsed time in milliseconds, or -1 on timeout. */
   async runUntil(reached: () => boolean, withinMs: number): Promise<number> {
     const start = this.time;
     while (!reached()) if (!(await this.next(start + withinMs))) return -1;

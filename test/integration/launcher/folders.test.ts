@@ -1,6 +1,5 @@
 /**
- * What people do to folders: copies, mix-ups. The data is there afterwards, and nobody but its owner touches
- * it.
+ * Tests copied and swapped data directories: no data is lost, and only the owning worker uses a directory.
  */
 import { cpSync, readdirSync, renameSync, rmSync } from 'node:fs';
 import path from 'node:path';
@@ -47,7 +46,7 @@ async function readAll(launcher: StartedLauncher): Promise<string[]> {
   return Promise.all(keys.map(reply));
 }
 
-/** Each worker gets the folder of the next one, or the other way round. */
+/** Gives each worker the data directory of the next worker, or of the previous one if `by` is -1. */
 function rotate(data: string, by: 1 | -1): void {
   for (const worker of workers) renameSync(path.join(data, worker), path.join(data, `${worker}.moved`));
   workers.forEach((worker, at) => {
@@ -62,8 +61,8 @@ function putAside(data: string): string[] {
   );
 }
 
-describe('a folder', () => {
-  it('of another worker is refused by name; one that was copied becomes a cluster of its own', async () => {
+describe('a data directory', () => {
+  it('is rejected by any other worker, and becomes an independent cluster when copied', async () => {
     const data = path.join(folder, 'kv');
     const first = await start('kv');
     await first.untilFullyReplicated();
@@ -83,7 +82,7 @@ describe('a folder', () => {
     expect(await readAll(original)).toEqual(keys.map(() => 'precious'));
     expect(putAside(data)).toEqual([]);
 
-    // Copied while its cluster runs, which notices nothing of it.
+    // The copy is made while the original cluster runs, and must not affect it.
     cpSync(data, path.join(folder, 'copy'), { recursive: true });
     const copy = await start('copy');
     await copy.untilFullyReplicated();

@@ -1,6 +1,6 @@
 /**
- * The launcher with real processes: a cluster that can be used, comes back, stops in order, and never runs
- * twice.
+ * Tests the launcher with real processes: startup, restarts, graceful shutdown and exclusive use of the data
+ * directory.
  */
 import { spawnSync } from 'node:child_process';
 import { readdirSync, rmSync, writeFileSync } from 'node:fs';
@@ -44,7 +44,7 @@ async function get(launcher: StartedLauncher, worker: number, key: string): Prom
 }
 
 describe('the launcher', () => {
-  it('starts a cluster that can be used, stops it in order, finds all data again, and lets nobody else at it', async () => {
+  it('starts a cluster, stops it in order, keeps its data, and rejects conflicting launches', async () => {
     const first = await start();
     const status = await first.untilFullyReplicated();
     expect(status.workers.map(({ id }) => id)).toEqual(['worker-1', 'worker-2', 'worker-3']);
@@ -73,7 +73,7 @@ describe('the launcher', () => {
       expect(await get(second, 1 + ((key + 1) % 3), `key-${key}`)).toBe(`value ${key}`);
     }
 
-    // The folder is in use, and then there is what does not fit it.
+    // First the data directory is in use, then the options do not match its cluster.
     const third = await start();
     expect(await third.exited).toBe(2);
     expect(third.errors).toContain('is in use by another launcher (process ');
@@ -87,7 +87,7 @@ describe('the launcher', () => {
     expect(fewer.errors).toContain('--workers gives only 2 workers');
   });
 
-  it('starts what was killed again, and leaves nothing behind when it is killed itself', async () => {
+  it('restarts killed processes, and leaves no orphans when it is killed itself', async () => {
     const launcher = await start([...small, '--restart-delay', '200ms']);
     const before = await launcher.untilFullyReplicated();
     await put(launcher, 1, 'kept', 'value');
@@ -105,7 +105,7 @@ describe('the launcher', () => {
     await until('the end of the children', () => !pids.some(isRunning));
   });
 
-  it('leaves an ended process ended with --no-restart, and the cluster goes on', async () => {
+  it('does not restart a killed worker with --no-restart, and the cluster stays available', async () => {
     const launcher = await start([...small, '--no-restart']);
     const before = await launcher.untilFullyReplicated();
     const victim = before.workers[2]?.pid ?? 0;
@@ -118,7 +118,7 @@ describe('the launcher', () => {
     expect(await get(launcher, 2, 'after')).toBe('x');
   });
 
-  it('says which port is in use', async () => {
+  it('reports which port is in use', async () => {
     const launcher = new StartedLauncher(await freePorts(30), folder, small);
     started.push(launcher);
     launcher.signal('SIGKILL');
@@ -135,7 +135,7 @@ describe('the launcher', () => {
   });
 });
 
-describe('every program', () => {
+describe('every entry point', () => {
   const root = path.resolve(import.meta.dirname, '../../..');
   const run = (program: string, options: string[], environment: Record<string, string> = {}) =>
     spawnSync(process.execPath, [path.join(root, program), ...options], {
@@ -158,7 +158,7 @@ describe('every program', () => {
     expect([status, stderr]).toEqual([2, expect.stringContaining('--cluster-key-file must be given')]);
   });
 
-  it.each(programs)('%s says once what a person has to put right', (program, required) => {
+  it.each(programs)('%s reports a configuration error once, without a stack trace', (program, required) => {
     const keyFile = path.join(folder, 'key');
     writeFileSync(keyFile, testKeyText);
     const options = required.length === 0 ? [] : [...required, '--cluster-key-file', keyFile];
@@ -174,7 +174,7 @@ describe('every program', () => {
     expect(inTheWay.stdout + inTheWay.stderr).toContain('file cannot be used, there is a file of that name');
   });
 
-  it('explains itself, and refuses what it cannot use with code 2', () => {
+  it('prints help, and exits with code 2 on invalid options', () => {
     for (const program of ['launcher/main.js', 'node/main.js', 'operator/main.js']) {
       const help = run(program, ['--help']);
       expect(help.status).toBe(0);

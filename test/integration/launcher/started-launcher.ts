@@ -1,4 +1,4 @@
-/** `npm start` as a process of its own, without npm, on ports that nobody else uses. */
+/** Runs the launcher (`npm start`) directly as a child process, on dedicated ports. */
 import { spawn } from 'node:child_process';
 import { mkdtempSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -41,7 +41,10 @@ export class StartedLauncher {
   errors = '';
   readonly exited: Promise<number | null>;
   private readonly child: ChildProcess;
-  /** Once it has ended, its ports may be somebody else's: who started what is then known from before. */
+  /**
+   * Last known process IDs. After the launcher exits, its ports may belong to another test and cannot be
+   * queried.
+   */
   private known: number[] = [];
 
   constructor(
@@ -68,7 +71,7 @@ export class StartedLauncher {
     return `http://${host}:${this.port + worker}`;
   }
 
-  /** As the controller sees it; null if it does not answer. */
+  /** Returns the status from the controller (0) or a worker, or null if it does not respond. */
   async status(worker = 0): Promise<StatusOfCluster | null> {
     try {
       const response = await fetch(`${this.url(worker)}/v1/status`);
@@ -98,7 +101,7 @@ export class StartedLauncher {
     return this.known;
   }
 
-  /** Whatever is left, at the end of a test. */
+  /** Kills the launcher and waits until all of its processes have exited. */
   async end(): Promise<void> {
     const hasEnded = this.child.exitCode !== null || this.child.signalCode !== null;
     const pids = hasEnded ? this.known : await this.pids();

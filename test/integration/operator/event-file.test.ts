@@ -13,7 +13,7 @@ afterEach(() => rmSync(folder, { recursive: true, force: true }));
 
 const event = (text: string): PastEvent => ({ at: 7, severity: 'info', reason: 'R', text });
 
-it('keeps the newest events for the next controller', async () => {
+it('persists the latest events for the next controller', async () => {
   const file = path.join(folder, 'events');
   const events = new EventFile(file);
   expect(events.read()).toEqual([]);
@@ -25,7 +25,7 @@ it('keeps the newest events for the next controller', async () => {
   expect(new EventFile(file).read().map(({ text }) => text)).toEqual(['first', 'second']);
 });
 
-it('is no trouble where it cannot be read', () => {
+it('treats a corrupt file as empty', () => {
   const file = path.join(folder, 'events');
   writeFileSync(file, '[{"at":');
   expect(new EventFile(file).read()).toEqual([]);

@@ -1,4 +1,4 @@
-/** The controller's links to workers over real sockets. */
+/** Tests the controller's connections to workers over real sockets. */
 import { createServer } from 'node:net';
 import type { Socket } from 'node:net';
 import { afterEach, describe, expect, it } from '@jest/globals';
@@ -29,7 +29,7 @@ import { testKeys } from '../../support/cluster-keys.js';
 
 afterEach(closeAll);
 
-describe('links of a controller', () => {
+describe('controller connections', () => {
   function startController(id: string) {
     const reports: { worker: string; report: WorkerReport; via: string | null }[] = [];
     const connected: { worker: string; storeId: string }[] = [];
@@ -66,7 +66,7 @@ describe('links of a controller', () => {
 
   const probed: WorkerReport = { type: 'probed', nonce: 4, storeId: 's', bootCount: 1 };
 
-  it('carry requests and reports, and what is passed on for others', async () => {
+  it('carry requests and reports, including relayed ones', async () => {
     const worker = await startWorker('m');
     const { links, reports, connected, disconnected } = startController('k1');
     links.connect(members(worker));
@@ -93,7 +93,7 @@ describe('links of a controller', () => {
     expect(links.pidOf('m')).toBe(null);
   });
 
-  it('serve two controllers at once, and one that comes again', async () => {
+  it('allow two controllers concurrently, and replace the connection of one that reconnects', async () => {
     const worker = await startWorker('m');
     const [one, two, again] = [startController('k1'), startController('k2'), startController('k1')];
     one.links.connect(members(worker));
@@ -104,7 +104,10 @@ describe('links of a controller', () => {
     expect(two.disconnected).toEqual([]);
   });
 
-  /** A worker that answers each Hello after so long; `taken` counts who came. */
+  /**
+   * Starts a fake worker that responds to each Hello after `answerMs`. `taken` counts the accepted
+   * connections.
+   */
   async function slowWorker(id: string, answerMs: number) {
     const seen = { id, port: 0, taken: 0 };
     const answer = Buffer.concat([preamble('stream'), framed(encode(helloCodec, helloOf({ id })))]);
@@ -120,7 +123,7 @@ describe('links of a controller', () => {
     return seen;
   }
 
-  it('wait longer for a Hello than for a connection: who is there may be slow', async () => {
+  it('allow more time for the Hello than for connecting, because the worker may be slow', async () => {
     const slow = await slowWorker('s', 1_000);
     const { links, connected } = startController('k1');
     links.connect(members(slow));
@@ -128,7 +131,7 @@ describe('links of a controller', () => {
     expect(slow.taken).toBe(1);
   });
 
-  it('look once more before they give up, having been too busy themselves', async () => {
+  it("do not time out a connection because the controller's own event loop was blocked", async () => {
     const worker = await slowWorker('s', 0);
     const { links, connected } = startController('k1');
     links.connect(members(worker));
@@ -137,7 +140,7 @@ describe('links of a controller', () => {
     expect(worker.taken).toBe(1);
   });
 
-  it('tell a dead process from a silent one', async () => {
+  it('distinguish a dead process from an unresponsive one', async () => {
     const worker = await startWorker('m');
     const stalled = createServer();
     await new Promise<void>((resolve) => stalled.listen(0, host, resolve));

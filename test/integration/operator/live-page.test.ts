@@ -1,6 +1,6 @@
 /**
- * The live page over real sockets: its files, its stream, and what it does with viewers that are too many or
- * too slow.
+ * Tests the status page over real sockets: its static files, its event stream, and its limits on excess or
+ * slow viewers.
  */
 import { connect } from 'node:net';
 import type { AddressInfo, Socket } from 'node:net';
@@ -31,7 +31,7 @@ interface Message {
   data: unknown;
 }
 
-/** A viewer that reads. */
+/** An SSE client that collects the messages of the stream. */
 class Viewer {
   readonly messages: Message[] = [];
   private text = '';
@@ -148,8 +148,8 @@ function rebuilt(messages: readonly Message[]): ClusterSnapshot {
 
 const texts = (snapshot: ClusterSnapshot) => snapshot.events.map(({ text }) => text);
 
-describe('the files of the page', () => {
-  it('are the document, its style, its icon and every module that is imported', async () => {
+describe('the static files of the status page', () => {
+  it('include the document, its styles, its icon and every imported module', async () => {
     const document = await (await fetch(`${url}/`)).text();
     const named = [...document.matchAll(/(?:href|src)="(page\/[^"]+)"/g)].map(([, name = '']) => name);
     expect(named).toEqual(
@@ -171,7 +171,7 @@ describe('the files of the page', () => {
     expect(document).not.toMatch(/https?:\/\/|<style|style=|onload=|<script>/);
   });
 
-  it('run nothing that is not their own, and are known by their content', async () => {
+  it('have a strict Content Security Policy and support ETag revalidation', async () => {
     const response = await fetch(`${url}/`);
     const policy = response.headers.get('content-security-policy') ?? '';
     expect(policy).toContain("default-src 'none'");
@@ -186,7 +186,7 @@ describe('the files of the page', () => {
     expect(other.status).toBe(200);
   });
 
-  it('are all that can be read', async () => {
+  it('are the only files that are served', async () => {
     for (const path of ['page', 'page/', 'page/page/tsconfig.json', 'page/..%2f..%2fpackage.json']) {
       expect([path, (await fetch(`${url}/${path}`)).status]).toEqual([path, 404]);
     }
@@ -204,8 +204,8 @@ describe('the files of the page', () => {
   });
 });
 
-describe('the stream', () => {
-  it('begins with the whole snapshot and goes on with what changes', async () => {
+describe('the event stream', () => {
+  it('starts with a full snapshot and continues with deltas', async () => {
     log.add('Normal', 'R', 'before');
     const viewer = await view();
     await viewer.until((messages) => messages.length > 0);
@@ -216,8 +216,8 @@ describe('the stream', () => {
     expect(new Set(messages.map(({ id }) => id)).size).toBe(messages.length);
   });
 
-  it('continues for a viewer that comes back, by header or by query, and begins anew for any other', async () => {
-    // While one looks, the feed goes on.
+  it('resumes from a known event ID in the header or the query, and otherwise sends a full snapshot', async () => {
+    // Keeps one viewer connected, so that the feed continues.
     await view();
     const viewer = await view();
     const [first] = await viewer.until((messages) => messages.length > 0);
@@ -228,7 +228,7 @@ describe('the stream', () => {
     const back = await view('', { 'Last-Event-ID': first?.id ?? '' });
     const asked = await view(`?after=${first?.id ?? ''}`);
     for (const again of [back, asked]) {
-      // The passing of time is a change as well, and may have come first.
+      // A delta that only advances the time may arrive first.
       const changes = await again.until((messages) => JSON.stringify(messages).includes('while it was away'));
       expect(changes.every(({ event }) => event === 'change')).toBe(true);
     }
@@ -240,7 +240,7 @@ describe('the stream', () => {
     expect(state).toMatchObject({ event: 'state', data: { head: { controller: 'controller-1' } } });
   });
 
-  it('has room for so many viewers', async () => {
+  it('limits the number of viewers', async () => {
     for (let count = 0; count < viewersMax; count += 1) await view();
     const refused = await fetch(`${url}/page/stream`);
     expect(refused.status).toBe(503);
@@ -251,7 +251,7 @@ describe('the stream', () => {
     await viewer.until((messages) => messages.length > 0);
   });
 
-  it('drops a viewer that takes nothing, and no other', async () => {
+  it('drops a viewer that stops reading, without affecting others', async () => {
     const reader = await view();
     const stuck: Socket = connect((server.address() as AddressInfo).port, '127.0.0.1');
     let closed = false;

@@ -1,6 +1,6 @@
 /**
- * The ring file: compare-and-swap that two controllers cannot both win, durable, and never mistaken for
- * absent.
+ * Tests the file-based ring store: compare-and-swap between controllers, and that a corrupt file is never
+ * treated as absent.
  */
 import { spawn } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -59,7 +59,7 @@ function revisionOf(result: SwapOutcome): string {
 }
 
 describe('LocalRingStore', () => {
-  it('creates, replaces and reads back, only from the revision that is named', async () => {
+  it('creates, replaces and loads the ring, and swaps only from the expected revision', async () => {
     const store = new LocalRingStore(file, 500);
     expect(await load(store)).toEqual({ status: 'absent' });
     expect(await swap(store, '1-x', recordOf(1))).toEqual({ status: 'conflict' });
@@ -72,7 +72,7 @@ describe('LocalRingStore', () => {
     expect(await load(new LocalRingStore(file, 500))).toEqual(loaded);
   });
 
-  it('reads what another store has written since, and gives the same record while nothing has changed', async () => {
+  it('sees writes by another instance, and returns the same object while the ring is unchanged', async () => {
     const [store, other] = [new LocalRingStore(file, 500), new LocalRingStore(file, 500)];
     const first = revisionOf(await swap(store, null, recordOf(1)));
     const [once, again] = [await load(store), await load(store)];
@@ -82,7 +82,7 @@ describe('LocalRingStore', () => {
     expect(await load(store)).toEqual({ status: 'loaded', record: recordOf(2), notes, revision: second });
   });
 
-  it('fails on a damaged file, at every byte that may be hit, and never takes it for absent', async () => {
+  it('fails on a file that is corrupt at any position, and never treats it as absent', async () => {
     const store = new LocalRingStore(file, 500);
     const first = revisionOf(await swap(store, null, recordOf(1)));
     const good = readFileSync(file);
@@ -91,7 +91,7 @@ describe('LocalRingStore', () => {
       bad[at] = (bad[at] ?? 0) ^ 0x04;
       writeFileSync(file, bad);
       const outcome = await load(store);
-      // A flipped bit in the revision makes another revision, which nobody expects; notes can be missed.
+      // A bit flip in the revision yields a revision that no swap expects, and corrupt notes are dropped.
       if (outcome.status === 'loaded')
         expect(outcome.notes === null || outcome.revision !== first).toBe(true);
       else expect(outcome.status).toBe('failed');
@@ -107,7 +107,7 @@ describe('LocalRingStore', () => {
     }
   });
 
-  it('says unknown while another holds the lock for long, and works again after', async () => {
+  it('reports an unknown outcome while another holder has the lock, and recovers afterwards', async () => {
     const store = new LocalRingStore(file, 30);
     const lock = ProcessLock.tryAcquire(`${file}.lock`);
     expect(lock).not.toBe(null);
@@ -117,7 +117,7 @@ describe('LocalRingStore', () => {
     expect((await swap(store, null, recordOf(1))).status).toBe('swapped');
   });
 
-  it('lets one of two racing processes win each round, none of them lost', async () => {
+  it('loses no update when two processes race', async () => {
     const script = path.join(import.meta.dirname, 'ring-racer.js');
     const each = 40;
     await swap(new LocalRingStore(file, 500), null, recordOf(0));
@@ -138,7 +138,7 @@ describe('LocalRingStore', () => {
 });
 
 describe('parseWorker', () => {
-  it('reads what it writes, and refuses the rest', () => {
+  it('round-trips valid worker addresses and rejects invalid ones', () => {
     for (const text of ['worker-1@127.0.0.1:7501:7401/zone-a', 'w@host.local:1:2', 'w@[::1]:1:2']) {
       expect(formatWorker(parseWorker(text))).toBe(text);
     }

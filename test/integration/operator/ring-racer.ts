@@ -1,4 +1,6 @@
-/** A process that adds 1 to the ring's version as often as it is told, against others that do the same. */
+/**
+ * Test process that increments the ring's version a given number of times, racing against other instances.
+ */
 import { LocalRingStore } from '../../../operator/local/local-ring-store.js';
 import type { LoadOutcome, SwapOutcome } from '../../../operator/ports.js';
 

@@ -1,6 +1,6 @@
 /**
- * Streams under a key of the cluster, over real sockets: who has it gets in, whoever has another one or none
- * learns nothing, and a key is changed while streams go on.
+ * Tests peer authentication over real sockets: a peer with the cluster key is accepted, any other learns
+ * nothing, and connections keep working during key rotation.
  */
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -40,7 +40,9 @@ function withKeys(...lines: string[]): { keys: ClusterKeys } {
   return { keys: keys(...lines) };
 }
 
-/** Whether the two find each other, whichever of them opens the stream. */
+/**
+ * Returns whether two workers with these keys connect. Checks that the result is the same in both directions.
+ */
 async function meet(first: { keys: ClusterKeys }, second: { keys: ClusterKeys }): Promise<boolean> {
   const met: boolean[] = [];
   for (const [a, b] of [
@@ -70,8 +72,8 @@ async function meet(first: { keys: ClusterKeys }, second: { keys: ClusterKeys })
 afterEach(closeAll);
 afterAll(() => rmSync(folder, { recursive: true }));
 
-describe('a stream under a key', () => {
-  it('carries large values whole, both ways', async () => {
+describe('a peer connection with a cluster key', () => {
+  it('carries large values intact in both directions', async () => {
     const [a, b] = [await startWorker('a', withKeys(one)), await startWorker('b', withKeys(one))];
     join(a, b);
     await until('the pair', () => a.inbox.connected.length === 1 && b.inbox.connected.length === 1);
@@ -87,7 +89,7 @@ describe('a stream under a key', () => {
     }
   });
 
-  it('is there for those who have the key, also while it is changed', async () => {
+  it('is established between peers that share a key, including during rotation', async () => {
     expect(await meet(withKeys(one), withKeys(one))).toBe(true);
     expect(await meet(withKeys(one), withKeys(two, one))).toBe(true);
     expect(await meet(withKeys(two, one), withKeys(two))).toBe(true);
@@ -98,7 +100,7 @@ describe('a stream under a key', () => {
   });
 });
 
-it('a probe is answered under whatever key the two have in common', async () => {
+it('a probe succeeds with any key that both sides share', async () => {
   const worker = await startWorker('b', withKeys(two));
   const asker = await startWorker('a', withKeys(one, two));
   const probe = (known: ClusterKeys) =>
@@ -135,7 +137,7 @@ describe('a worker reveals nothing', () => {
   });
 });
 
-it('a key file is read again: what is changed counts, what cannot be used does not', () => {
+it('a key file is reloaded: valid changes take effect and invalid ones are reported', () => {
   jest.useFakeTimers();
   const file = path.join(folder, 'changing.key');
   const told: string[] = [];
@@ -162,7 +164,7 @@ it.each([
   ['empty', ''],
   ['three keys', `${one}\n${one}\n${two}\n`],
   ['something else', 'secret\n'],
-])('a key file with %s is refused in words', (_what, text) => {
+])('an invalid key file (%s) is rejected with a descriptive error', (_what, text) => {
   const file = path.join(folder, 'bad.key');
   writeFileSync(file, text);
   expect(() => new KeyFile(file)).toThrow(ClusterKeyError);

@@ -1,4 +1,4 @@
-/** Workers that are nothing but their peer port, with an inbox that records what arrives. */
+/** Stub workers that consist only of the peer port and an inbox that records incoming messages. */
 import { connect } from 'node:net';
 import { defaultLimits } from '../../../core/limits.js';
 import { protocolVersion } from '../../../core/protocol/peer-message.js';
@@ -25,7 +25,7 @@ export const host = '127.0.0.1';
 export const logger = createLogger({ level: 'silent', format: 'json', fields: {} });
 const closers: (() => void)[] = [];
 
-/** Runs at the end of the test. */
+/** Registers a cleanup function for `closeAll` to run at the end of the test. */
 export function closeLater(close: () => void): void {
   closers.push(close);
 }

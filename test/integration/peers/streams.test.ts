@@ -1,6 +1,4 @@
-/**
- * Streams between workers over real sockets: handshakes, reconnects, bounds, and whatever strangers may send.
- */
+/** Tests peer connections over real sockets: handshakes, reconnects, limits and malformed input. */
 import { afterEach, describe, expect, it } from '@jest/globals';
 import { helloCodec, protocolVersion } from '../../../core/protocol/peer-message.js';
 import { peerFrameCodec } from '../../../core/protocol/peer-codec.js';
@@ -20,8 +18,8 @@ function versionsFrom(worker: StartedWorker): number[] {
   );
 }
 
-describe('peer streams', () => {
-  it('connect each pair once and carry messages in order, both ways', async () => {
+describe('peer connections', () => {
+  it('connect each pair once and deliver messages in order in both directions', async () => {
     const [a, b, c] = [await startWorker('a'), await startWorker('b'), await startWorker('c')];
     join(a, b, c);
     await until('all pairs', () => [a, b, c].every((worker) => worker.inbox.connected.length === 2));
@@ -63,7 +61,7 @@ describe('peer streams', () => {
     }
   });
 
-  it('let short messages pass large values that clients read, however many wait', async () => {
+  it('let small messages overtake any number of queued large read responses', async () => {
     const queueBytesMax = 4_000_000;
     const [a, b] = [await startWorker('a', { queueBytesMax }), await startWorker('b')];
     join(a, b);
@@ -75,7 +73,7 @@ describe('peer streams', () => {
     for (let id = 0; id < replies; id += 1) a.peers.send('b', { type: 'readReply', id, ...rest });
     const load = a.peers.loadOf('b');
     expect(load?.bulkBytes).toBeGreaterThan(queueBytesMax);
-    // Whoever looks whether there is room for long stretches of the log sees no value on its way.
+    // `queuedBytes` includes the value in flight, so that senders of large log ranges hold back.
     expect(load?.queuedBytes).toBeGreaterThanOrEqual(value.length);
     expect(load?.urgentBytes).toBeLessThan(1_000);
     a.peers.send('b', ringVersion(7));
@@ -96,7 +94,7 @@ describe('peer streams', () => {
     expect(a.inbox.disconnected).toEqual([]);
   });
 
-  it('pass on what the other side remembers of this one', async () => {
+  it("deliver the peer's record of this worker's last boot", async () => {
     const remembered = { storeId: 'store-b', bootCount: 7, runId: 'run-7' };
     const [a, b] = [await startWorker('a', { seen: remembered }), await startWorker('b')];
     join(a, b);
@@ -104,7 +102,7 @@ describe('peer streams', () => {
     expect(b.inbox.messages[0]).toEqual({ peer: 'a', message: { type: 'remembered', ...remembered } });
   });
 
-  it('come back when the other process does, in either role', async () => {
+  it('reconnect after either side restarts', async () => {
     for (const [stays, returns] of [
       ['a', 'b'],
       ['b', 'a'],
@@ -124,7 +122,7 @@ describe('peer streams', () => {
     }
   });
 
-  it('follow a worker to another address, and let one go that is no member', async () => {
+  it('follow a worker to a new address, and disconnect from a non-member', async () => {
     const [a, b, elsewhere] = [await startWorker('a'), await startWorker('b'), await startWorker('b')];
     a.peers.connect(members(b));
     await until('the first', () => b.inbox.connected.length === 1);
@@ -135,11 +133,11 @@ describe('peer streams', () => {
     await until('nobody', () => elsewhere.inbox.disconnected.length === 1);
   });
 
-  it('are dropped when more waits than may, and come back', async () => {
+  it('close when the send queue exceeds its limit, and then reconnect', async () => {
     const [a, b] = [await startWorker('a', { queueBytesMax: 200_000 }), await startWorker('b')];
     join(a, b);
     await until('the pair', () => a.inbox.connected.length === 1);
-    // Nothing leaves before the turn is over, so that this is a receiver that takes nothing.
+    // Nothing is sent until the event loop iteration ends, which simulates a receiver that does not read.
     for (let count = 0; count < 5; count += 1) {
       a.peers.send('b', { type: 'ring', payload: new Uint8Array(100_000) });
     }
@@ -150,22 +148,22 @@ describe('peer streams', () => {
     expect(b.inbox.messages).toEqual([]);
   });
 
-  it('stay while there is nothing to say, and end when the other side is silent', async () => {
-    // Long enough that a busy machine is not taken for a silent peer.
+  it('stay open while idle, and close when the peer stops sending heartbeats', async () => {
+    // Long enough that a busy host is not mistaken for an unresponsive peer.
     const settings = { silentMs: 2_500 };
     const [a, b] = [await startWorker('a', settings), await startWorker('b', settings)];
     join(a, b);
     await until('signs of life', () => b.inbox.messages.length >= 6 && a.inbox.messages.length >= 6);
     expect(b.inbox.messages.every(({ message }) => message.type === 'alive')).toBe(true);
     expect(a.inbox.disconnected).toEqual([]);
-    // A stranger that greets and then says nothing more.
+    // A peer that completes the handshake and then sends nothing.
     dial(b.port, preamble('stream'), framed(encode(helloCodec, helloOf({ id: 'a1' }))));
     await until('the silent one', () => b.inbox.connected.some(({ id }) => id === 'a1'));
     await until('its end', () => b.inbox.disconnected.includes('a1'));
     expect(await b.count('streams_closed_total{reason="silent"}')).toBe(1);
   });
 
-  it('bear with a controller for longer: one that has just begun has all to learn at once', async () => {
+  it('allow a controller a longer idle timeout, because it is busy right after startup', async () => {
     const worker = await startWorker('m', { silentMs: 600 });
     const greet = (hello: Hello) => dial(worker.port, preamble('stream'), framed(encode(helloCodec, hello)));
     greet(helloOf({ role: 'controller', id: 'c' }));
@@ -188,7 +186,7 @@ describe('handshakes', () => {
     expect(answered).toBeGreaterThan(8);
   }
 
-  it('refuse who does not belong, with the reason counted and an answer that says who is here', async () => {
+  it('reject an unexpected peer, count the reason, and send a response', async () => {
     const worker = await startWorker('m');
     await refusedAs(worker, helloOf({ clusterId: 'c2' }), 'otherCluster');
     await refusedAs(worker, helloOf({ id: 'm' }), 'sameId');
@@ -197,7 +195,7 @@ describe('handshakes', () => {
     expect(worker.inbox.connected).toEqual([]);
   });
 
-  it('let a newer run replace an older one, not the other way round', async () => {
+  it('let a newer boot replace an older one, but not the reverse', async () => {
     const worker = await startWorker('m');
     const greet = (changes: Partial<Hello>) =>
       dial(worker.port, preamble('stream'), framed(encode(helloCodec, helloOf(changes))));
@@ -213,7 +211,7 @@ describe('handshakes', () => {
     expect(await worker.count('streams_closed_total{reason="replaced"}')).toBe(2);
   });
 
-  it('let nothing through that is left in a stream whose worker came back with another store', async () => {
+  it('discard the pending messages of a connection when its worker returns with another local store', async () => {
     const worker = await startWorker('m');
     const heard: { store: string; told: string }[] = [];
     worker.inbox.peerMessages = (_peer, messages) => {
@@ -224,7 +222,8 @@ describe('handshakes', () => {
     for (let store = 1; store <= 10; store += 1) {
       const hello = helloOf({ storeId: `store ${store}`, runId: `run ${store}` });
       const socket = dial(worker.port, preamble('stream'), framed(encode(helloCodec, hello)));
-      // It goes on speaking until it is cut off: when the next one is taken something is always on its way.
+      // Sends continuously until disconnected, so that data is always in flight when the next connection is
+      // accepted.
       const frame = framed(encode(peerFrameCodec, Array<PeerMessage>(50).fill(ringVersion(store))));
       const speak = () => {
         if (socket.destroyed) return;
@@ -238,7 +237,7 @@ describe('handshakes', () => {
     expect(await worker.count('streams_closed_total{reason="replaced"}')).toBe(9);
   });
 
-  it('end when a dialled worker turns out to be another one', async () => {
+  it('fail when the dialed address belongs to a different worker', async () => {
     const [a, b] = [await startWorker('a'), await startWorker('b')];
     a.peers.connect(members({ id: 'c', port: b.port }));
     await until('a refusal', async () => (await a.count('streams_refused_total{reason="unexpectedId"}')) > 0);
@@ -246,8 +245,8 @@ describe('handshakes', () => {
   });
 });
 
-describe('what strangers send', () => {
-  it('closes their stream, is counted, and disturbs nobody else', async () => {
+describe('invalid peer input', () => {
+  it('closes the connection and is counted, without affecting other peers', async () => {
     const [a, b] = [await startWorker('a'), await startWorker('b')];
     join(a, b);
     await until('the pair', () => b.inbox.connected.length === 1);
@@ -275,7 +274,7 @@ describe('what strangers send', () => {
     await until('a message', () => versionsFrom(b).includes(3));
   });
 
-  it('may be nothing at all, for a while', async () => {
+  it('closes a connection that sends nothing after a timeout', async () => {
     const worker = await startWorker('m');
     const socket = dial(worker.port);
     socket.resume();
