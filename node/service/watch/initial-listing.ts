@@ -24,6 +24,19 @@ export interface ListingSink {
   failed(): void;
 }
 
+type Filters = WatchScope['call']['watched'];
+
+/** Removes the keys and prefixes that another one covers, so that no key is listed twice. */
+function withoutOverlaps(filters: Filters): Filters {
+  const covers = (outer: Filters[number], inner: Filters[number]) =>
+    outer.isPrefix ? inner.text.startsWith(outer.text) : !inner.isPrefix && inner.text === outer.text;
+  // Of two identical filters, the first stays.
+  return filters.filter(
+    (filter, index) =>
+      !filters.some((other, at) => covers(other, filter) && (at < index || !covers(filter, other))),
+  );
+}
+
 export class InitialListing {
   isFinished = false;
   /** The sequence numbers of the listed keys that are newer than the watch's positions. */
@@ -40,7 +53,7 @@ export class InitialListing {
     private readonly positions: Positions,
     private readonly sink: ListingSink,
   ) {
-    this.ranges = scope.call.watched.map(({ bytes, isPrefix }) => ({
+    this.ranges = withoutOverlaps(scope.call.watched).map(({ bytes, isPrefix }) => ({
       range: isPrefix ? rangeOfPrefix(bytes) : { start: bytes, end: placeAfter(bytes) },
       prefix: bytes,
     }));

@@ -128,6 +128,14 @@ describe('a watch stream', () => {
     await events.close();
   });
 
+  it('lists each key once if the watched keys and prefixes overlap', async () => {
+    for (const name of ['o/a', 'o/b', 'p']) await api.put(name, name);
+    const [events] = await open('key=o/a&prefix=o/a&prefix=o/&prefix=o/&prefix=p&initial=true');
+    const seen = [await events.next(), await events.next(), await events.next()];
+    expect(seen.map(({ data }) => (data as { key: string }).key)).toEqual(['o/a', 'o/b', 'p']);
+    await events.close();
+  });
+
   it.each(['since', 'Last-Event-ID'])('resets an initial watch whose %s was compacted', async (source) => {
     await api.put('a', '1');
     const cursor = formatCursor('test', 1, new Map([[0, { epoch: 3, seq: 1 }]]));

@@ -90,8 +90,9 @@ const batch: Operation = {
     ]),
   apply({ rows = [], idempotencyKey }, store) {
     const results = rows.map((row, index) => {
-      if (row.op !== 'get')
-        return applySingleWrite(store, row, idempotencyKey && `${idempotencyKey}#${index}`);
+      const rowKey = idempotencyKey && `${idempotencyKey}#${index}`;
+      // A result is not a problem document, so it has no `applied` field.
+      if (row.op !== 'get') return { ...applySingleWrite(store, row, rowKey), applied: undefined };
       const entry = store.get(row.key);
       return entry === undefined
         ? { status: 404 }
