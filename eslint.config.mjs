@@ -1,4 +1,4 @@
-// Lint: type-checked rules everywhere, the layering of the folders, and bounds on files and functions.
+// ESLint configuration: type-checked rules, directory layering, and size limits for files and functions.
 import eslint from '@eslint/js';
 import { defineConfig } from 'eslint/config';
 import { createNodeResolver, importX } from 'eslint-plugin-import-x';
@@ -33,7 +33,7 @@ export default defineConfig(
         'error',
         { considerDefaultExhaustiveForUnions: true, requireDefaultForNonUnion: true },
       ],
-      // Numbers in texts are the rule here, not the exception.
+      // Numbers are routinely interpolated into messages.
       '@typescript-eslint/restrict-template-expressions': [
         'error',
         { allowNumber: true, allowBoolean: true },
@@ -42,7 +42,7 @@ export default defineConfig(
         'error',
         { ignoreArrowShorthand: true, ignoreVoidReturningFunctions: true },
       ],
-      // A type says what a record is keyed by; an index signature does not.
+      // A leading underscore marks an intentionally unused name.
       '@typescript-eslint/no-unused-vars': ['error', { argsIgnorePattern: '^_', varsIgnorePattern: '^_' }],
     },
   },
@@ -50,7 +50,7 @@ export default defineConfig(
   {
     files: ['core/**/*.ts'],
     rules: {
-      // Time and chance come in with the event; otherwise a run could not be replayed from its seed.
+      // Time and randomness must come from events, so that a simulation run can be replayed from its seed.
       'no-restricted-properties': [
         'error',
         { object: 'Math', property: 'random', message: 'core has no randomness' },
@@ -77,19 +77,19 @@ export default defineConfig(
     },
   },
   {
-    // A describe block is a list of tests, not a function that someone reads from top to bottom.
+    // A describe block is a list of independent tests, so its length does not hurt readability.
     files: ['test/**/*.test.ts'],
     rules: { 'max-lines-per-function': 'off' },
   },
   {
-    // What a person runs at a terminal talks to that person.
+    // Command-line tools print to the console.
     files: ['scripts/**/*.mjs', '*.mjs', '{launcher,bench,examples,test/simulation}/**/*.ts'],
     rules: { 'no-console': 'off' },
   },
-  // They are read as a page, and copied.
+  // Examples must be short enough to read at a glance and copy.
   { files: ['examples/**/*.ts'], rules: { 'max-lines': ['error', { max: 60 }] } },
   {
-    // A job that fails is told to a person where the program names nobody else.
+    // Job failures are logged to the console unless the application provides an error handler.
     files: ['client/work.ts'],
     rules: { 'no-console': 'off' },
   },

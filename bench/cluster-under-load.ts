@@ -1,6 +1,6 @@
 /**
- * A cluster of its own for a measurement: real processes started by the launcher on a folder that is removed
- * afterwards.
+ * Starts a dedicated benchmark cluster: real processes run by the launcher, by default in a temporary
+ * directory that is removed afterwards.
  */
 import { spawn } from 'node:child_process';
 import type { ChildProcess } from 'node:child_process';
@@ -18,10 +18,10 @@ export interface ClusterUnderLoad {
   workers: WorkerUnderLoad[];
   controller: URL;
   controllerPid: number;
-  /** Processor time of all workers so far, in microseconds. */
+  /** Returns the cumulative CPU time of all workers, in microseconds. */
   cpuMicros(): Promise<number>;
   stop(): Promise<void>;
-  /** All workers at once, then the rest. */
+  /** Sends SIGKILL to all workers, then to the controller and the launcher. */
   kill(): Promise<void>;
 }
 
@@ -33,7 +33,12 @@ interface Status {
 
 const launcher = path.resolve(import.meta.dirname, '../launcher/main.js');
 
-/** `environment` is added to that of every process. A folder that is given is kept. */
+/**
+ * Starts a cluster and waits until all partitions are fully replicated.
+ *
+ * @param environment - Additional environment variables for every process.
+ * @param keptFolder - Data directory to use and retain, or null for a temporary one.
+ */
 export async function startCluster(
   port: number,
   environment: Record<string, string> = {},
@@ -89,7 +94,7 @@ async function ready(controller: URL, child: ChildProcess): Promise<Status> {
   throw new Error('the cluster did not become ready within two minutes');
 }
 
-/** From /proc: user and system time, in clock ticks of 10 ms. */
+/** Returns the total user and system CPU time of the processes. /proc reports it in 10 ms ticks. */
 async function cpuMicros(pids: number[]): Promise<number> {
   let ticks = 0;
   for (const pid of pids) {

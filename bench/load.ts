@@ -1,4 +1,4 @@
-/** A closed loop of clients: each sends its next request when the last was answered. */
+/** Closed-loop HTTP load generator: each client sends its next request after the previous response. */
 import { randomBytes } from 'node:crypto';
 import { partitionOf } from '../core/ring/hash.js';
 import type { WorkerUnderLoad } from './cluster-under-load.js';
@@ -10,9 +10,9 @@ export interface LoadOptions {
   seconds: number;
   keys: number;
   valueBytes: number;
-  /** Send each request to the primary of its key instead of to any worker. */
+  /** Primary worker ID by partition, for routing requests directly. If null, each client uses one worker. */
   primaries: string[] | null;
-  /** Each write has an idempotency key. */
+  /** Whether each write carries an idempotency key. */
   keyed?: boolean;
 }
 

@@ -1,13 +1,13 @@
 /**
- * `npm run bench`: what this machine does with a cluster of real processes.
+ * Entry point of `npm run bench`, which benchmarks a cluster of real processes on this host.
  *
- *   npm run bench                 writes and reads per second, alone or beside other systems; long runs
- *   npm run bench -- fill         what many keys cost: memory, and the time that a start takes
- *   npm run bench -- scan         what it costs to list, count and export them while others write
- *   npm run bench -- backup       what backups and restores cost, and what clients notice of them
- *   npm run bench -- watchers     what it costs when thousands watch and read nothing of it
- *   npm run bench -- named        what it costs that writes can be repeated
- *   npm run bench -- profile      where the workers' processor time goes, per operation
+ *   npm run bench                 throughput, optionally compared with other systems; long-running tests
+ *   npm run bench -- fill         memory usage and startup time with many keys
+ *   npm run bench -- scan         cost of list, count and export during concurrent writes
+ *   npm run bench -- backup       cost of backup and restore, and their impact on clients
+ *   npm run bench -- watchers     cost of thousands of watchers that do not read their events
+ *   npm run bench -- named        overhead of idempotency keys
+ *   npm run bench -- profile      breakdown of worker CPU time per operation
  */
 const [, , first = ''] = process.argv;
 const others: Record<string, string> = {

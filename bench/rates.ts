@@ -1,8 +1,9 @@
 /**
- * `npm run bench`: what this machine does with a cluster of real processes. By default writes and reads per
- * second at several numbers of clients; with `--against etcd` every kind of call beside it; `--sustained` for
- * minutes of load, `--growth` for how costs grow, `--careless` for what careless clients cost the others.
- * Trust ratios and processor time: absolute rates move with the machine.
+ * Default command of `npm run bench`. Measures write and read throughput of a real cluster at several client
+ * counts. `--against etcd` compares API operations with etcd, `--sustained` applies load for minutes,
+ * `--growth` measures scalability, and `--careless` measures the impact of misbehaving clients.
+ *
+ * Rely on ratios and CPU time. Absolute rates depend on the host.
  */
 import { Command } from 'commander';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
@@ -78,12 +79,12 @@ const options = program.opts<Options>();
 const numbers = (list: string) => list.split(',').map(Number);
 const port = Number(options.port);
 /**
- * A server runs for days, and its compiler and caches need most of a minute of load in each of several
- * processes: in its first ten seconds a write costs twice as much as after forty.
+ * Warm-up duration. The JIT and caches of each process need most of a minute of load to reach the steady
+ * state of a long-running server: a write costs twice as much in the first 10 seconds as after 40.
  */
 const warmUpSeconds = 25;
 const settleSeconds = 8;
-/** In each round, for each kind of call and system. */
+/** Duration of each measurement, per round, operation and system. */
 const secondsPerCall = 2;
 const say = (line: string) => console.log(line);
 
@@ -173,7 +174,7 @@ async function runGrowth(): Promise<void> {
   say(`\n${growthText(await grow({ ...sizes, folder, port, say, measured }))}`);
 }
 
-/** Ends with code 1 when a promise is broken. */
+/** Runs the misbehaving-client test. Exits with code 1 if a guarantee is violated. */
 async function runCareless(seconds: number): Promise<void> {
   const run = await beCareless({ seconds, folder, port, say });
   const { text, holds } = carelessText(run);
@@ -214,7 +215,7 @@ function systemsAskedFor(): System[] {
     program.error(`${needs.program} is not installed: on Debian, apt install ${needs.debianPackage}`);
   }
   if (options.tls === true) return [...asked, kvorumSecured];
-  // With four workers by default, it is also compared with as many servers as the others have.
+  // Kvorum defaults to four workers, so also measure it with three, matching the other systems.
   return asked.length === 1
     ? asked
     : asked.flatMap((one) => (one === kvorum ? [kvorum, kvorumOfThree] : [one]));

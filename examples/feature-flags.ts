@@ -1,13 +1,13 @@
-/** Feature flags that are read from memory, and change for all programs within a moment. */
+/** Feature flags served from an in-memory mirror. Changes reach all processes almost immediately. */
 import { createHash } from 'node:crypto';
 import { connect, mirror } from '@kvorum/client';
 import express from 'express';
 
-// Follows the store from here on. While that is out of reach the flags stay as they were, and
-// `flags.failure` says why.
+// The mirror watches the prefix. If the cluster is unreachable, the flags keep their last values and
+// `flags.failure` holds the error.
 const flags = await mirror(connect().collection('flags/'));
 
-/** A flag is the share of the users who have it, in percent. Who has it keeps it while the share grows. */
+/** A flag's value is a rollout percentage. Enabled users stay enabled as the percentage increases. */
 function isOn(flag: string, user: string): boolean {
   const hash = createHash('sha256').update(`${flag} ${user}`).digest();
   return hash.readUInt32BE() % 100 < Number(flags.get(flag) ?? 0);

@@ -1,4 +1,4 @@
-/** One of many copies leads, and writes a report each second. If it dies, another goes on where it was. */
+/** Leader election: one instance writes a report every second. If it dies, another takes over. */
 import { hostname } from 'node:os';
 import { setTimeout as pause } from 'node:timers/promises';
 import { connect, transaction, withLock } from '@kvorum/client';
@@ -7,7 +7,7 @@ import type { Lock, Transaction } from '@kvorum/client';
 const kv = connect();
 const me = `${hostname()} ${process.pid}`;
 
-// Whoever is told to stop hands over at once.
+// On SIGTERM, release the lock immediately so that another instance can take over.
 const ending = new AbortController();
 process.once('SIGTERM', () => ending.abort());
 
@@ -31,8 +31,8 @@ async function lead(lock: Lock): Promise<void> {
 }
 
 /**
- * A machine that slept may still believe that it leads. So the lock's token goes with what it writes: here
- * the store itself compares it, since both keys have the same {tag}.
+ * Writes a report, guarded by the lock's fencing token, because a paused process may have lost the lock
+ * without noticing. Both keys share a hash tag, so the transaction checks the token atomically.
  */
 function writeReport({ token, signal }: Lock): Promise<number> {
   const write = async (t: Transaction<string>) => {

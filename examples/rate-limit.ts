@@ -1,11 +1,11 @@
-/** A hundred requests a minute for each user: exactly, however many copies of this program there are. */
+/** Exact rate limit of 100 requests per minute per user, shared by all instances of this application. */
 import { connect, increment, OutOfBoundsError } from '@kvorum/client';
 import express from 'express';
 
 const kv = connect();
 const limit = { max: 100, ttl: 60 };
 
-/** The minute begins with the first request, which makes the counter. */
+/** Counts a request. The one-minute window starts when the first request creates the counter. */
 async function isAllowed(user: string): Promise<boolean> {
   try {
     await increment(kv, `requests/${user}`, 1, limit);

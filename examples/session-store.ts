@@ -1,4 +1,4 @@
-/** Sessions of express that no failure ends: half an hour after their last use, and not before. */
+/** Durable session store for `express-session`. Sessions expire 30 minutes after their last use. */
 import { connect, ConflictError, json, renew } from '@kvorum/client';
 import express from 'express';
 import session from 'express-session';
@@ -25,9 +25,9 @@ class KvorumStore extends session.Store {
     sessions.put(id, data, { ttl: seconds }).then(() => done(), done);
   }
 
-  /** Called with each request that changes nothing: the session is not written again. */
+  /** Renews the TTL without rewriting the session. Called for requests that do not modify it. */
   override touch(id: string, _data: SessionData, done: Done = ignore): void {
-    // It may have ended a moment ago.
+    // The session may have just expired.
     const failed = (error: unknown) => done(error instanceof ConflictError ? undefined : error);
     renew(sessions, id, seconds).then(() => done(), failed);
   }

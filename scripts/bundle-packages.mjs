@@ -1,6 +1,6 @@
-// For the image: what the programs use of their packages goes into dist/packages, so that nothing else of
-// node_modules is needed but the SQLite binding. The compiled sources stay as they were tested, but for the
-// places that they import packages from.
+// Container image build step. Bundles the used parts of dependencies into dist/packages, so that the image
+// needs only the SQLite binding from node_modules. The compiled sources remain as tested, except for
+// rewritten import paths.
 import { mkdirSync, readFileSync, readdirSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { bundle } from './package-bundle.mjs';
@@ -10,10 +10,10 @@ const target = path.join(compiled, 'packages');
 const packageImport = /^import (\{[^}]+\}|\w+) from "([^."][^"]*)";$/gm;
 const isBundled = (name) => !name.startsWith('node:') && name !== 'better-sqlite3';
 
-/** By package, what is imported of it anywhere. */
+/** Imported names by package. */
 const used = new Map();
 for (const name of readdirSync(compiled, { recursive: true })) {
-  // Browsers run what is in page/, and are given the packages themselves.
+  // Code in page/ runs in the browser, which is served the original packages.
   if (!name.endsWith('.js') || name.startsWith('page/')) continue;
   const file = path.join(compiled, name);
   const text = readFileSync(file, 'utf8');

@@ -1,7 +1,7 @@
-// Writes every file of this repository that is made from others: alerts, dashboards, CRD revisions, manifests
-// and the tables of docs/monitoring.md.
-//   npm run generate                writes them
-//   npm run generate -- --check     names those that are not as they would be made now
+// Generates all derived files: alerts, dashboards, CRD revisions, manifests and the tables in
+// docs/monitoring.md.
+//   npm run generate                updates the files
+//   npm run generate -- --check     lists the files that are out of date
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { monitoringFiles } from '../dist/monitoring/monitoring-files.js';

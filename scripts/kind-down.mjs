@@ -1,4 +1,4 @@
-// npm run kind:down: removes the kind cluster that kind:up made, with everything in it.
+// npm run kind:down: deletes the kind cluster created by kind:up, including all its data.
 import { clusterName, main, requirePrograms, step } from './kind/steps.mjs';
 
 await main(async () => {

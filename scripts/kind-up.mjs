@@ -1,11 +1,11 @@
-// npm run kind:up: a Kubernetes cluster on this machine with kind, the image built and loaded into it, the
-// chart installed. Run again after an edit, it builds the new image and upgrades worker by worker.
+// npm run kind:up: creates a local Kubernetes cluster with kind, builds and loads the image, and installs the
+// chart. Rerunning it after a source change builds a new image and performs a rolling upgrade.
 //
-// From the environment, all of it optional:
-//   KIND_CLUSTER_NAME            default kvorum
-//   KIND_NODE_IMAGE              image of the nodes; kind's own default if not given
-//   KIND_EXPERIMENTAL_PROVIDER   podman or nerdctl instead of docker, as kind reads it
-//   KVORUM_IMAGE_BUILD           builds and loads the image; called with NAME:TAG and FOLDER
+// Optional environment variables:
+//   KIND_CLUSTER_NAME            cluster name; default kvorum
+//   KIND_NODE_IMAGE              node image; defaults to kind's default
+//   KIND_EXPERIMENTAL_PROVIDER   podman or nerdctl instead of docker; also read by kind
+//   KVORUM_IMAGE_BUILD           command that builds and loads the image; receives NAME:TAG and DIRECTORY
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
@@ -73,7 +73,7 @@ async function buildImage(image) {
   await step(`Building ${image} (minutes the first time)`, provider, ['build', '--tag', image, root]);
   const folder = mkdtempSync(path.join(tmpdir(), 'kvorum-image-'));
   try {
-    // Through an archive, which works with every provider.
+    // Load from an archive, which works with every container provider.
     const archive = path.join(folder, 'image.tar');
     await step('Saving it', provider, ['save', '--output', archive, image]);
     await step('Loading it into the nodes', 'kind', [

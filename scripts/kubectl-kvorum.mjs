@@ -1,4 +1,4 @@
 #!/usr/bin/env node
-// `kubectl kvorum …`: the same commands, for a store in Kubernetes.
+// kubectl plugin (`kubectl kvorum`): runs the CLI against a cluster in Kubernetes.
 process.argv.splice(2, 0, '--kube');
 await import('./kvorum.mjs');

@@ -1,11 +1,11 @@
 #!/usr/bin/env node
-// `kvorum` in a clone: builds what is missing or older than its sources, then runs the command where it was
-// typed, so that the files it names are those of that folder.
+// Runs the `kvorum` CLI from a clone, rebuilding stale output first. Keeps the caller's working directory, so
+// that relative paths resolve against it.
 import path from 'node:path';
 import { buildIfStale, isStale } from './bootstrap/build.mjs';
 import { installIfMissing } from './bootstrap/install.mjs';
 
-/** Nothing was applied. Node's own code for a failure would mean that a key is absent. */
+/** Exit code for "nothing was applied". The Node.js default of 1 would mean "key not found". */
 const notAppliedExitCode = 3;
 
 try {

@@ -1,10 +1,12 @@
-// What the image and the package of the command line share: programs and what they use of their packages, in
-// few files that need no node_modules.
+// Bundler shared by the container image and the CLI package. Its output runs without node_modules.
 import { readFileSync, readdirSync } from 'node:fs';
 import path from 'node:path';
 import { build } from 'esbuild';
 
-/** Few of its thousand modules are used, and it does not say that the others do nothing by themselves. */
+/**
+ * esbuild plugin that enables tree shaking of the Kubernetes client. Few of its roughly 1,000 modules are
+ * used, but the package does not declare `sideEffects: false`.
+ */
 const shakenClient = {
   name: 'Kubernetes client',
   setup({ onResolve, resolve }) {
@@ -15,7 +17,7 @@ const shakenClient = {
   },
 };
 
-/** Writes them to `outdir`. Resolves to the licences of all packages that are in there. */
+/** Writes the bundles to `outdir`. Resolves to the license texts of all bundled packages. */
 export async function bundle({ plugins = [], ...options }) {
   const { metafile } = await build({
     bundle: true,
@@ -24,7 +26,7 @@ export async function bundle({ plugins = [], ...options }) {
     platform: 'node',
     target: 'node20',
     plugins: [...plugins, shakenClient],
-    // CommonJS packages ask for Node's own modules by it.
+    // Bundled CommonJS packages need `require` to load Node.js built-in modules.
     banner: {
       js: "import { createRequire } from 'node:module'; const require = createRequire(import.meta.url);",
     },

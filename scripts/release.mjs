@@ -1,11 +1,11 @@
-// A release: image, chart, client and command line, all of one version.
+// Releases the container image, Helm chart, client and CLI under one version.
 //   npm run release -- --prepare
 //                 applies the pending changesets: sets the version and updates CHANGELOG.md
 //   npm run release -- --dry-run
-//                 builds what can be built here, and publishes nothing
+//                 builds the artifacts that this host can build, without publishing
 //   npm run release -- --registry HOST/PATH
-//                 builds and publishes: image and chart there, the packages where npm is told to
-// What is built lies in dist/release, or where --into says.
+//                 publishes the image and chart there, and the packages to the configured npm registry
+// Artifacts are written to dist/release, or to the directory given by --into.
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
@@ -60,7 +60,7 @@ function prepare() {
   console.log(`Prepared ${version}. Review CHANGELOG.md, run npm run generate, commit, and tag v${version}.`);
 }
 
-/** What keeps the sources from being published; undefined if nothing does. */
+/** Returns the reason why the sources cannot be published yet, or undefined if they can. */
 function whatIsMissing(version) {
   const notes = pendingChangesets(root).length;
   if (notes > 0) return `${notes} changesets are not released yet: run npm run release -- --prepare`;
@@ -69,7 +69,10 @@ function whatIsMissing(version) {
   return changed === '' ? undefined : 'some files are not committed';
 }
 
-/** The names of those that could not be built here. What leaves no file is built by publishing it. */
+/**
+ * Builds the artifacts and returns the names of those that this host cannot build. Artifacts without an
+ * output file are built only in a dry run, because publishing builds them.
+ */
 async function build(parts, folder, isDryRun) {
   rmSync(folder, { recursive: true, force: true });
   mkdirSync(folder, { recursive: true });
@@ -89,7 +92,7 @@ async function build(parts, folder, isDryRun) {
   return leftOut;
 }
 
-/** Can be repeated: packages of this version that are there already are left alone. */
+/** Publishes the artifacts. Safe to rerun: npm packages already published at this version are skipped. */
 async function publish(parts, folder, registry) {
   let told = '';
   for (const [name, { file, publish: command }] of Object.entries(parts)) {
@@ -103,7 +106,7 @@ async function publish(parts, folder, registry) {
   }
   const image = JSON.parse(readFileSync(path.join(folder, 'image.json'), 'utf8'))['containerimage.digest'];
   const [, chart] = /^Digest: (\S+)$/m.exec(told) ?? [];
-  // By what they are and not by their tags, to be signed.
+  // Record references by digest rather than by tag, for signing.
   const published = [`${registry}/kvorum@${image}`, `${registry}/charts/kvorum@${chart}`];
   writeFileSync(path.join(folder, 'published.txt'), `${published.join('\n')}\n`);
 }

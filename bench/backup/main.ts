@@ -1,6 +1,6 @@
 /**
- * `npm run bench -- backup` backs a store up and restores it: what a row costs in processor time, how much
- * memory it takes, and how much longer clients wait meanwhile, at four fifths of what the store can take.
+ * Backup and restore benchmark (`npm run bench -- backup`). Measures CPU time per row, peak memory, and the
+ * increase in write latency during a backup while the cluster runs at 80% of its maximum throughput.
  */
 import { spawn } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
@@ -30,7 +30,10 @@ const seconds = Number(options.seconds);
 const targets = { backupMicros: 12, restoreMicros: 15, megabytes: 256, slower: 1.2 };
 const loadShare = 0.8;
 const warmUpSeconds = 20;
-/** More than those that find out what the store can take: a slow moment is not to hold up what is due. */
+/**
+ * Larger than the client count used to measure maximum throughput, so that a brief stall does not delay
+ * scheduled writes.
+ */
 const pacedClients = 256;
 const copies = 3;
 const programs = path.resolve(import.meta.dirname, '../..');
@@ -47,7 +50,7 @@ let cluster = await startCluster(Number(options.port), {}, path.join(folder, 'st
 const urls = () => cluster.workers.map(({ url }) => url);
 try {
   await fillByBatches(urls(), { keys, valueBytes: Number(options.valueBytes), prefix: 'backup/' });
-  // Filling leaves its own traces in memory.
+  // Restart the cluster so that memory used by the initial load does not affect the measurement.
   await cluster.stop();
   cluster = await startCluster(Number(options.port), {}, path.join(folder, 'store'));
   const made = await backUp();
@@ -69,7 +72,7 @@ function backUp(): Promise<Cost> {
   return costOf('node/backup/archive-process.js', 'cli/main.js', words);
 }
 
-/** Of the processes with `worker` in their command, while `name` runs to its end. */
+/** Runs the script `name` to completion and measures the processes whose command line contains `worker`. */
 async function costOf(worker: string, name: string, words: string[]): Promise<Cost> {
   const startedAt = performance.now();
   const child = spawn(process.execPath, [path.join(programs, name), ...words], { stdio: 'inherit' });
@@ -80,10 +83,10 @@ async function costOf(worker: string, name: string, words: string[]): Promise<Co
   return cost;
 }
 
-/** Of each round, p99 beside a backup, times what it was without one just before. */
+/** Returns, for each round, the ratio of write p99 during a backup to write p99 just before it. */
 async function besideWrites(): Promise<number[]> {
   const load = { method: 'PUT' as const, clients: 64, keys: 10_000, valueBytes: 256, primaries: null };
-  // Code that was never run is slow, and what is asked of it later would be far less than it can do.
+  // Warm up the JIT first. Otherwise the maximum throughput, and thus the paced load, would be far too low.
   await runLoad(cluster.workers, { ...load, seconds: warmUpSeconds });
   const { perSecond } = await runLoad(cluster.workers, { ...load, seconds });
   console.log(
@@ -91,7 +94,7 @@ async function besideWrites(): Promise<number[]> {
   );
   const writes = new PacedWrites(urls(), perSecond * loadShare, pacedClients);
   const slower: number[] = [];
-  // Once without counting.
+  // Round 0 is a warm-up and is not counted.
   for (let round = 0; round <= Number(options.rounds); round += 1) {
     writes.take();
     await new Promise((resolve) => setTimeout(resolve, seconds * 1_000));
@@ -108,7 +111,7 @@ async function besideWrites(): Promise<number[]> {
   return slower;
 }
 
-/** True if all targets are met. */
+/** Prints the results. Returns true if all targets are met. */
 function report(made: Cost, restored: Cost, slower: readonly number[]): boolean {
   const megabytes = (bytes: number) => bytes / 1_000_000;
   const { median, least, most } = spreadOf(slower);

@@ -1,6 +1,6 @@
 /**
- * Processor time and memory of processes that come and go below others. They leave nothing behind, so they
- * are looked at while they run: what they do after the last look is not counted.
+ * Samples the CPU time and memory of short-lived descendant processes. Their /proc entries disappear on exit,
+ * so they are polled while running, and usage after the last poll is not counted.
  */
 import { readFileSync } from 'node:fs';
 import { peakBytes } from '../systems/peak-memory.js';
@@ -11,11 +11,11 @@ const microsPerTick = 10_000;
 
 export class ProgramWatch {
   private readonly micros = new Map<number, number>();
-  /** Of the largest of them. */
+  /** Peak memory of the largest matching process. */
   peakBytes = 0;
   private readonly timer = setInterval(() => this.look(), lookMs);
 
-  /** `program`: a part of their command. */
+  /** @param program - Substring of the command line that selects the descendants of `roots` to measure. */
   constructor(
     private readonly roots: readonly number[],
     private readonly program: string,
@@ -46,7 +46,7 @@ function descendantsOf(pid: number): number[] {
   return children.flatMap((child) => [Number(child), ...descendantsOf(Number(child))]);
 }
 
-/** '' if the process has ended. */
+/** Reads a /proc file. Returns an empty string if the process has exited. */
 function read(file: string): string {
   try {
     return readFileSync(file, 'utf8');

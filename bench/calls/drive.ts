@@ -1,28 +1,29 @@
-/** A closed loop of clients that each repeat one step, which may be many operations. */
+/** Closed-loop load generator. Each client repeats one step, which may consist of many operations. */
 import type { Caller, Subject } from './subject.js';
 
 export interface Load {
   clients: number;
-  /** In each step. */
+  /** Number of operations per step. */
   operations: number;
   seconds: number;
-  /** Not counted: until what is done behind the replies is done all the time. */
+  /** Unmeasured lead-in that lets the servers' background work reach a steady state. */
   leadSeconds: number;
-  /** What one client repeats; what it needs is there when this resolves. */
+  /** Sets up one client and returns the step that it repeats. */
   prepare(caller: Caller, client: number): Promise<() => Promise<void>> | (() => Promise<void>);
 }
 
 export interface Driven {
   perSecond: number;
-  /** Of the servers, for each operation, in microseconds. */
+  /** Server CPU time per operation, in microseconds. */
   cpuMicros: number;
-  /** Steps that came to nothing. */
+  /** Number of failed steps. */
   failed: number;
 }
 
-/** A system that fails each step at once must not be asked for ever. */
+/** Number of failed steps that aborts the run, so that a broken system is not called in a tight loop. */
 const failuresMax = 100;
 
+/** Runs `load` against `subject` and returns the throughput and CPU cost. */
 export async function drive(subject: Subject, load: Load): Promise<Driven> {
   const numbers = Array.from({ length: load.clients }, (_, client) => client);
   const callers = await Promise.all(numbers.map((client) => subject.connect(client)));

@@ -1,4 +1,4 @@
-/** etcd by its own protocol, gRPC: its JSON gateway would cost it twice as much. */
+/** Benchmark adapter for etcd. Uses native gRPC, because the JSON gateway would double etcd's cost. */
 import { clientPorts, grpcKeys, host } from '../systems/etcd.js';
 import {
   countRows,
@@ -47,7 +47,7 @@ export function etcdSubject(processes: ProcessGroup, port: number): Subject {
   };
 }
 
-/** `made`: the leases that there are already, by their keys. */
+/** Creates a `Caller`. `made` maps keys to the IDs of leases that have already been granted. */
 function callerOf(connection: GrpcConnection, made: Map<string, number>): Caller {
   const held: string[] = [];
   const leaseOf = (key: string) => made.get(key) ?? 0;
@@ -80,7 +80,7 @@ function callerOf(connection: GrpcConnection, made: Map<string, number>): Caller
   };
 }
 
-/** On one stream that stays open, as etcd's own clients do it. */
+/** Sends lease keepalives over one long-lived stream, as the official etcd clients do. */
 class Renewals {
   private stream: ReturnType<GrpcConnection['stream']> | null = null;
   private missing = 0;
@@ -88,7 +88,7 @@ class Renewals {
 
   constructor(private readonly connection: GrpcConnection) {}
 
-  /** Resolves when all are answered. */
+  /** Renews the leases and resolves when all responses have arrived. */
   send(ids: readonly number[]): Promise<void> {
     this.stream ??= this.connection.stream(
       service('Lease/LeaseKeepAlive'),

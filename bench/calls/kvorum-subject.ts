@@ -1,4 +1,4 @@
-/** Kvorum by its REST interface, as any HTTP client would use it. */
+/** Benchmark adapter for Kvorum. Uses the REST API as a generic HTTP client would. */
 import { httpKeys, readStatus } from '../systems/kvorum.js';
 import { EventConnection } from '../wire/event-connection.js';
 import { HttpConnection } from '../wire/http-connection.js';
@@ -26,7 +26,7 @@ export async function kvorumSubject(processes: ProcessGroup, port: number): Prom
   };
 }
 
-/** `made`: keys that are held already. */
+/** Creates a `Caller`. `made` contains the TTL keys that have already been created. */
 function callerOf(connection: HttpConnection, made: Set<string>): Caller {
   const held: string[] = [];
   const ask = async (method: string, target: string, body: Buffer | null, fields = '') => {
@@ -68,7 +68,7 @@ function callerOf(connection: HttpConnection, made: Set<string>): Caller {
   };
 }
 
-/** Neither keys nor values of the load need escapes. */
+/** Builds JSON put rows by concatenation. The benchmark's keys and values need no escaping. */
 function putRows(keys: readonly string[], value: Buffer): string {
   const text = value.toString('latin1');
   return keys.map((key) => `{"op":"put","key":"${key}","value":"${text}"}`).join();

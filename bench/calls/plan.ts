@@ -1,6 +1,6 @@
 /**
- * The calls that are measured beside etcd, and what each is held to. A ratio above 1 is better than etcd,
- * whatever is measured.
+ * Defines the API operations that are benchmarked against etcd, and their targets. For every unit, a ratio
+ * above 1 means that Kvorum is better.
  */
 import { drive } from './drive.js';
 import type { Load } from './drive.js';
@@ -12,28 +12,29 @@ export type Unit = 'a second' | 'ms' | 'µs of processor time' | 'KB of memory';
 export interface Row {
   what: string;
   unit: Unit;
-  /** Times etcd. */
+  /** Minimum required ratio relative to etcd. */
   target: number;
 }
 
 export interface Figure {
   value: number;
-  /** Of the servers, for each operation, in microseconds; null where the value says it all. */
+  /** Server CPU time per operation, in microseconds, or null if only `value` is measured. */
   cpuMicros: number | null;
-  /** Calls that came to nothing, beside those that count. */
+  /** Number of failed calls, which are excluded from `value`. */
   failed: number;
 }
 
+/** A measurement that produces one or more rows of the result table. */
 export interface Probe {
   rows: readonly Row[];
-  /** In one round alone: it takes long, and depends little on the hour. */
+  /** Whether to run only in the first round. Used for slow probes whose results vary little over time. */
   isOnce: boolean;
-  /** A figure for each row. */
+  /** Returns one figure per entry of `rows`. */
   measure(subject: Subject, shape: Shape): Promise<Figure[]>;
 }
 
 export interface Shape {
-  /** Of one measurement. */
+  /** Duration of one measurement. */
   seconds: number;
   watchers: number;
 }
@@ -46,7 +47,10 @@ const hundred = 100;
 const thousand = 1_000;
 const writtenKeys = 20_000;
 const tags = 500;
-/** Until tables are written as fast as logs: what is committed may wait for four seconds. */
+/**
+ * Lead-in for writes, in seconds. Applying committed entries can be deferred for four seconds, so table
+ * writes take that long to reach the rate of log writes.
+ */
 const leadOfWrites = 4;
 const leadOfOthers = 0.3;
 

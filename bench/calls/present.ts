@@ -1,4 +1,4 @@
-/** Each call with its ratio to etcd and its target. */
+/** Formats the API benchmark results: each operation with its ratio to etcd and its target. */
 import { ratioOf, spreadOf } from '../report/statistics.js';
 import { table } from '../report/table.js';
 import type { Spread } from '../report/statistics.js';
@@ -8,9 +8,9 @@ import type { MeasuredRow } from './run.js';
 export interface JudgedCall {
   what: string;
   target: number;
-  /** Above 1 is better than etcd; null if one of the two has no figure. */
+  /** Ratio to etcd, where above 1 is better. Null if either system has no result. */
   ratio: Spread | null;
-  /** Processor time of the servers: what an operation takes of etcd's, divided by what it takes here. */
+  /** Server CPU time per operation of etcd divided by that of Kvorum. Null if not measured. */
   cpuRatio: Spread | null;
   isMet: boolean;
 }
@@ -71,7 +71,7 @@ export function callsText(rows: readonly MeasuredRow[]): string {
   return [table(heads, aligns, cells), howText, ...failures].join('\n\n');
 }
 
-/** So that nobody has to look for it. */
+/** Description of the setup, printed with the results. */
 const howText =
   'Three workers, three members, driven in turn. Clients know nothing but the addresses and have a connection ' +
   'each, to any server: HTTP to Kvorum, gRPC to etcd, which costs it less than its JSON gateway.';

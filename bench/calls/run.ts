@@ -1,6 +1,6 @@
 /**
- * Both systems run at once, and are driven in turn for some seconds each: what else happens on the machine
- * meets both. The one whose turn is over may first finish what it does behind its replies.
+ * Runs the API benchmark. Kvorum and etcd run simultaneously and receive load alternately for a few seconds
+ * each, so host noise affects both. Each system may finish its background work before the other is measured.
  */
 import { mkdirSync } from 'node:fs';
 import path from 'node:path';
@@ -21,10 +21,10 @@ export interface CallsOptions extends Shape {
 }
 
 export interface MeasuredRow extends Row {
-  /** By round. */
+  /** Results per round. */
   kvorum: Figure[];
   etcd: Figure[];
-  /** Why a figure is missing. */
+  /** Error that prevented a measurement, or null if there was none. */
   failure: string | null;
 }
 
@@ -33,7 +33,7 @@ const preloadCalls = 500;
 const preloadAttempts = 10;
 const warmUpSeconds = 1.5;
 const warmUpWatchers = 500;
-/** Of a core, over half a second. */
+/** CPU usage at or below which a system counts as idle, as a fraction of one core over 500 ms. */
 const calmShare = 0.15;
 const calmMsMax = 8_000;
 
@@ -93,7 +93,7 @@ function lineOf({ what, unit }: Row, figure: Figure | undefined): string {
   return `${what}: ${found.toPrecision(3)} ${unit}${cpu}${failed === 0 ? '' : `, ${failed} FAILED`}`;
 }
 
-/** What is read is written, and programs become fast. */
+/** Preloads the keys that the probes read, and warms up the JIT. */
 async function warmUp(subject: Subject, say: CallsOptions['say']): Promise<void> {
   say(`${subject.name} is filled and becomes warm`);
   const caller = await subject.connect(0);
@@ -120,7 +120,10 @@ async function stubbornly(call: () => Promise<void>): Promise<void> {
   }
 }
 
-/** What is left to be done behind replies must not meet the other's turn. */
+/**
+ * Waits up to `calmMsMax` for background work to finish, so that it does not affect the other system's
+ * measurement.
+ */
 async function whenCalm({ processes }: Subject): Promise<void> {
   const giveUpAt = performance.now() + calmMsMax;
   for (let busy = 1; busy > calmShare && performance.now() < giveUpAt;) {

@@ -1,33 +1,35 @@
 /**
- * What the calls for many keys, watches and leases are measured on: each system does the same in the way that
- * suits it best, for clients that know nothing of it but its addresses.
+ * Interface of a system under test in the multi-key, watch and TTL benchmarks. Each system implements the
+ * operations in its most efficient way for clients that know only the server addresses.
  */
 import type { ProcessGroup } from '../systems/process-group.js';
 import type { Connection } from '../wire/connection.js';
 
-/** One client with a connection of its own, to any of the servers. */
+/** A client with a dedicated connection to one of the servers. */
 export interface Caller extends Connection {
-  /** Each for itself; resolves when all of them are durable. */
+  /** Writes the keys independently, not atomically. Resolves when all are durable. */
   putEach(keys: readonly string[], value: Buffer): Promise<void>;
-  /** All or none. The keys share a `{tag}`. */
+  /** Writes the keys atomically. They must share a hash tag. */
   putTogether(keys: readonly string[], value: Buffer): Promise<void>;
-  /** The keys that follow `after` and begin with `prefix`, without values; resolves with their number. */
+  /** Lists the keys with `prefix` that sort after `after`, without values, and returns their count. */
   page(prefix: string, after: string, limit: number): Promise<number>;
-  /** Keys that end by themselves unless they are renewed; made once, whoever asks again. */
+  /** Creates keys with a TTL. Keys that any client has already created are not written again. */
   hold(keys: readonly string[]): Promise<void>;
-  /** One of those that are held. */
+  /** Renews the TTL of one key passed to `hold`. */
   renew(key: string): Promise<void>;
-  /** All that are held, in one go. */
+  /** Renews the TTLs of all keys passed to `hold` in one batch. */
   renewAll(): Promise<void>;
 }
 
 export interface Subject {
   name: string;
-  /** Its code is compiled while it runs: what was never called is slow. */
+  /** Whether the system is JIT-compiled and needs a warm-up. */
   hasToWarmUp: boolean;
   processes: ProcessGroup;
   connect(client: number): Promise<Caller>;
-  /** Resolves when it would be told of any write; `told`: of how many just now. */
+  /**
+   * Opens a watch and resolves once it is established. `told` receives the number of events in each delivery.
+   */
   watch(client: number, watched: Watched, told: (events: number) => void): Promise<Watcher>;
 }
 
@@ -40,11 +42,12 @@ export interface Watcher {
   close(): void;
 }
 
-/** The first text behind all that begin with this prefix, which ends with an ASCII character. */
+/** Returns the exclusive upper bound of the keys with `prefix`, which must end in an ASCII character. */
 export function endOfPrefix(prefix: string): string {
   return prefix.slice(0, -1) + String.fromCharCode(prefix.charCodeAt(prefix.length - 1) + 1);
 }
 
+/** Assigns one of `values` to a client in round-robin order. */
 export function turnOf<Value>(values: readonly Value[], client: number): Value {
   const value = values[client % values.length];
   if (value === undefined) throw new Error('no servers');

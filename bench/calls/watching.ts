@@ -1,4 +1,4 @@
-/** What those who watch see, and what they cost. */
+/** Watch benchmarks: event latency and server cost per watcher. */
 import type { Subject, Watcher } from './subject.js';
 
 const value = Buffer.alloc(256, 'v');
@@ -6,7 +6,7 @@ const openedAtOnce = 200;
 const events = 20;
 const patienceMs = 60_000;
 
-/** From the beginning of a write to the moment when another client is told of it: the median, in ms. */
+/** Returns the median time from starting a write until another client receives its event, in milliseconds. */
 export async function timeToEvent(subject: Subject, seconds: number): Promise<number> {
   const writer = await subject.connect(0);
   let told: () => void = () => undefined;
@@ -25,13 +25,13 @@ export async function timeToEvent(subject: Subject, seconds: number): Promise<nu
 }
 
 export interface CrowdCost {
-  /** Of the servers, for each watcher and event. */
+  /** Server CPU time per watcher and event. */
   cpuMicros: number;
-  /** For each watcher. */
+  /** Server memory per watcher. */
   kilobytes: number;
 }
 
-/** All watch one key, over a connection each. */
+/** Measures the cost of `count` watchers on one key, each with its own connection. */
 export async function costOfWatchers(subject: Subject, count: number): Promise<CrowdCost> {
   const { processes } = subject;
   const key = 'watched/by-many';

@@ -1,12 +1,12 @@
 /**
- * Careless clients of a cluster, none of them an attacker: they read and write large values as fast as they
- * can, leave connections open and replies unread, send bodies that nobody takes, all come back at once, and
- * look at the metrics each second. Or ordinary ones, as many as keep the processors as busy.
+ * Load generator for misbehaving, but not malicious, clients. They read and write large values at full speed,
+ * leave connections idle and responses unread, send oversized bodies, reconnect simultaneously, and scrape
+ * metrics every second. The `ordinary` mode generates well-behaved baseline load with the same CPU usage.
  *
  *   node clients.mjs careless|ordinary SECONDS URL…
  *
- * Needs nothing but Node, so that it runs in any pod. Each line on standard input says for how many
- * milliseconds an ordinary client pauses between two requests. Ends with a line of JSON: answers by kind.
+ * Depends only on Node.js, so it runs in any pod. Each line on stdin sets the pause between requests of an
+ * ordinary client, in milliseconds. On exit, prints one JSON line with response counts by client kind.
  */
 import { connect } from 'node:net';
 import { performance } from 'node:perf_hooks';
@@ -36,7 +36,7 @@ function count(who, what) {
   answers[who][what] = (answers[who][what] ?? 0) + 1;
 }
 
-/** One connection with one request at a time; of a reply it keeps the status alone. */
+/** Minimal HTTP connection with one request in flight. Keeps only the status code of a response. */
 class Connection {
   #socket;
   #host;
@@ -64,7 +64,7 @@ class Connection {
     });
   }
 
-  /** Takes nothing of what is sent to it. */
+  /** Stops reading from the socket. */
   sleep() {
     this.#socket.pause();
   }
@@ -81,7 +81,7 @@ class Connection {
       if (end < 0) return;
       const text = this.#head.toString('latin1', 0, end);
       this.#status = text.slice(9, 12);
-      // Metrics come in chunks: each connection asks for them once, so the first is enough.
+      // Metrics responses are chunked. Each connection requests them only once, so the first chunk suffices.
       this.#bodyLeft = Number(/\r\ncontent-length: *(\d+)/i.exec(text)?.[1] ?? 0);
       rest = this.#head.subarray(end + 4);
       this.#head = Buffer.alloc(0);
@@ -104,7 +104,7 @@ class Connection {
   }
 }
 
-/** Asks again and again, on a new connection where the last one was lost, and waits for nothing. */
+/** Sends requests back to back, and reconnects when the connection is lost. */
 async function hurry(who, at, ask) {
   const url = urls[at % urls.length];
   let connection = new Connection(url);
@@ -125,7 +125,7 @@ const readLarge = (at) => hurry('large reads', at, (connection) => connection.re
 const writeLarge = (at) =>
   hurry('large writes', at, (connection) => connection.request('PUT', largeKey(), largeValue));
 
-/** Says that a gigabyte will come, and begins to send it. */
+/** Declares a 1 GiB body and sends only its first part. */
 const sendHuge = (at) =>
   hurry('huge bodies', at, async (connection) => {
     const status = await connection.request('PUT', largeKey(), largeValue, 1024 ** 3);
@@ -145,7 +145,7 @@ async function readSlowly(at) {
   }
 }
 
-/** Opened and forgotten; those that were closed are opened again some day. */
+/** Keeps many idle connections open, gradually replacing those that the server closes. */
 async function stayIdle() {
   const idle = new Set();
   while (!isOver()) {
@@ -194,7 +194,7 @@ function useOrdinarily(at) {
   });
 }
 
-/** Some still wait then for a worker that is gone. */
+/** Grace period before a forced exit. Some clients may still be waiting for a worker that is down. */
 const endWithinMs = 10_000;
 const end = () => {
   console.log(JSON.stringify(answers));

@@ -1,4 +1,4 @@
-/** What carelessness may not do to the cluster itself, as its own metrics and /proc show it. */
+/** Measures the impact of misbehaving clients on the cluster, using its metrics and /proc. */
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import { parse } from 'yaml';
@@ -11,16 +11,16 @@ const attemptsMax = 20;
 const units: Record<string, number> = { Ki: 1024, Mi: 1024 ** 2, Gi: 1024 ** 3 };
 
 export interface ClusterHarm {
-  /** Partitions. */
+  /** Number of partition failovers. */
   failedOver: number;
-  /** Streams between workers that ended, by reason. */
+  /** Number of closed peer connections, by reason. */
   streamsEnded: Map<string, number>;
-  /** The most that each worker had in memory. */
+  /** Peak memory of each worker. */
   peakBytes: { id: string; bytes: number }[];
   restarted: string[];
 }
 
-/** What the chart lets a worker have. */
+/** Returns the worker memory limit from the Helm chart's default values. */
 export function memoryLimitBytes(): number {
   const values = parse(readFileSync(chart, 'utf8')) as { cluster: { resources: { limits: Limits } } };
   const { memory } = values.cluster.resources.limits;
@@ -44,7 +44,7 @@ export class ClusterWatch {
     this.before = await this.totals();
   }
 
-  /** Since it was started; memory since the processes began. */
+  /** Returns the impact since `start`. Peak memory covers the entire process lifetime. */
   async harm(): Promise<ClusterHarm> {
     const { before } = this;
     const now = await this.totals();
@@ -74,7 +74,7 @@ export class ClusterWatch {
   }
 }
 
-/** Asked again where there is no answer: what careless clients do to the others is judged elsewhere. */
+/** Fetches metrics, retrying on failure. The impact on other clients is checked separately. */
 async function metricsOf(url: string): Promise<string> {
   for (let attempt = 1; ; attempt += 1) {
     try {

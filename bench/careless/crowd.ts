@@ -1,4 +1,4 @@
-/** Many clients in a process of their own: what they do does not slow down the one that is looked at. */
+/** Runs background load in a separate process, so that it does not slow down the measured client. */
 import { spawn } from 'node:child_process';
 import type { ChildProcess } from 'node:child_process';
 import { cpus } from 'node:os';
@@ -9,7 +9,7 @@ const adjustEveryMs = 1_000;
 const pauseAtFirstMs = 50;
 const leastPauseMs = 0.5;
 
-/** Answers by kind of client and status. */
+/** Response counts by client kind and status. */
 export type Answers = Record<string, Record<string, number>>;
 
 export class Crowd {
@@ -34,12 +34,12 @@ export class Crowd {
     });
   }
 
-  /** Resolves when its time is over. */
+  /** Resolves with the response counts when the load generator exits. */
   answers(): Promise<Answers> {
     return this.answered;
   }
 
-  /** Ordinary clients pause between requests until the processors are busy for `share` of their time. */
+  /** Adjusts the pause between requests of ordinary clients to keep host CPU utilization at `share`. */
   async keepBusy(share: number): Promise<void> {
     let pauseMs = pauseAtFirstMs;
     const load = new ProcessorLoad();
@@ -52,11 +52,11 @@ export class Crowd {
   }
 }
 
-/** Of the whole machine: what others do on it counts too. */
+/** Measures host-wide CPU utilization, including unrelated processes. */
 export class ProcessorLoad {
   private before = times();
 
-  /** Busy share since the last call. */
+  /** Returns the utilization since the previous call, from 0 to 1. */
   take(): number {
     const now = times();
     const busy = now.busy - this.before.busy;

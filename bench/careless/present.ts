@@ -1,12 +1,13 @@
-/** What carelessness cost, held against what is promised. */
+/** Checks the results of the misbehaving-client test against the guarantees and formats the report. */
 import { table } from '../report/table.js';
 import { memoryLimitBytes } from './cluster-watch.js';
 import { countsText } from './run.js';
 import type { CarelessRun } from './run.js';
 
-/** Of the well-behaved client: times that beside ordinary ones. */
+/** Maximum ratio of the well-behaved client's p99 under misbehaving load to its p99 under ordinary load. */
 const slowerAtMost = 3;
 
+/** A guarantee, the observed value, and whether the guarantee was met. */
 export interface Promised {
   what: string;
   promise: string;

@@ -1,6 +1,7 @@
 /**
- * Careless clients for minutes, beside one that behaves well; then the same client beside ordinary ones that
- * keep the processors as busy. All the while one worker stands still now and then, as on a disk that hangs.
+ * Soak test with misbehaving clients. Measures one well-behaved client first under misbehaving load, then
+ * under ordinary load with the same CPU usage. In both phases one worker is paused periodically to simulate a
+ * disk stall.
  */
 import path from 'node:path';
 import { startLauncher, whenReplicated } from '../systems/kvorum.js';
@@ -21,7 +22,7 @@ export interface CarelessOptions {
 
 export interface Phase {
   seen: Seen;
-  /** Share of all processors, of the whole machine. */
+  /** Host-wide CPU utilization, from 0 to 1. */
   busy: number;
   answers: Answers;
 }
@@ -33,7 +34,7 @@ export interface CarelessRun {
 }
 
 const sayEveryMs = 10_000;
-/** Every fifteen seconds for a moment: rarer than what p99 shows of one worker's keys. */
+/** Schedule of worker pauses. They affect too few requests to determine the p99. */
 const standStill = { everyMs: 15_000, forMs: 300 };
 
 export async function beCareless(options: CarelessOptions): Promise<CarelessRun> {
@@ -79,7 +80,7 @@ class Soak {
     return { careless, ordinary, harm };
   }
 
-  /** What the client sees while the crowd is there, less the time in which that finds its pace. */
+  /** Measures the well-behaved client while `crowd` runs, excluding a ramp-up of `leftOutMs`. */
   private async beside(crowd: Crowd, leftOutMs = 0): Promise<Phase> {
     this.client.take();
     this.client.start();
@@ -122,7 +123,7 @@ class Soak {
       try {
         process.kill(pid, name);
       } catch {
-        // It has ended, which shows elsewhere.
+        // The worker has exited, which `ClusterWatch` reports.
       }
     };
     const goOn = () => signal('SIGCONT');

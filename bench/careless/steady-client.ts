@@ -1,21 +1,21 @@
 /**
- * The well-behaved client: small writes and reads in turn at a fixed rate, whether or not answers come, and
- * nothing is tried again. What it sees is what carelessness of others costs.
+ * Well-behaved open-loop client that measures the impact of misbehaving clients. Alternates small writes and
+ * reads at a fixed rate, without waiting for responses and without retries.
  */
 import { LatencyHistogram } from '../load/latency-histogram.js';
 import { HttpConnection } from '../wire/http-connection.js';
 
 const everyMs = 20;
 const keys = 1_000;
-/** While its keys are written for the first time. */
+/** Write concurrency while the keys are preloaded. */
 const atOnce = 20;
 const value = Buffer.alloc(100, 'v');
-/** The server gives up sooner. */
+/** Client-side request timeout. Longer than the server's own deadline. */
 const patienceMs = 30_000;
 
 export interface Seen {
   latencies: LatencyHistogram;
-  /** Answers other than success, by status; `broken` for a connection that ended before its answer. */
+  /** Failed requests by status code. `broken` counts requests that received no response. */
   failures: Map<string, number>;
 }
 
@@ -24,7 +24,7 @@ export function nothingSeen(): Seen {
 }
 
 export class SteadyClient {
-  /** Since it was taken last. */
+  /** Results since the last call to `take`. */
   private seen = nothingSeen();
   private readonly idle: HttpConnection[][];
   private timer: NodeJS.Timeout | null = null;
@@ -34,7 +34,7 @@ export class SteadyClient {
     this.idle = urls.map(() => []);
   }
 
-  /** Its keys are there before anything is counted. */
+  /** Preloads the keys before the measurement starts. */
   async prepare(): Promise<void> {
     for (let key = 0; key < keys; key += atOnce)
       await Promise.all(Array.from({ length: atOnce }, (_, next) => this.ask(key + next, 'PUT')));
@@ -46,7 +46,7 @@ export class SteadyClient {
     const startedAt = performance.now();
     this.sent = 0;
     this.timer = setInterval(() => {
-      // The rate is kept over time: a late timer is made up for.
+      // Catch up after a late timer to maintain the average rate.
       while (this.sent * everyMs < performance.now() - startedAt) {
         void this.ask(this.sent >> 1, this.sent % 2 === 0 ? 'PUT' : 'GET');
         this.sent += 1;

@@ -1,4 +1,4 @@
-/** What the figures were measured on: they mean little without it. */
+/** Describes the benchmark host, which is needed to interpret the results. */
 import { spawnSync } from 'node:child_process';
 import { cpus, loadavg, release, tmpdir, totalmem } from 'node:os';
 import { statfsSync } from 'node:fs';
@@ -11,7 +11,7 @@ export interface Machine {
   memoryGigabytes: number;
   kernel: string;
   node: string;
-  /** What others were doing when it began: above 1 or so, measure again later. */
+  /** One-minute load average before the benchmark. If it exceeds about 1, repeat the run later. */
   loadBefore: number;
   versions: Record<string, string>;
 }
@@ -33,7 +33,7 @@ export function describeMachine(systems: readonly System[]): Machine {
   };
 }
 
-/** In one line. */
+/** Formats the host description as one line. */
 export function describedMachine(machine: Machine): string {
   const { measuredAt, cores, processor, memoryGigabytes, kernel, node, loadBefore, versions } = machine;
   const others = Object.values(versions).map((version) => `, ${version}`);
@@ -41,7 +41,9 @@ export function describedMachine(machine: Machine): string {
   return `${measuredAt.replace('T', ' ')} UTC: ${hardware}${others.join('')}; load before ${loadBefore}.`;
 }
 
-/** A disk in memory syncs for nothing, and the comparison would be about something else. */
+/**
+ * Returns true if the temporary directory is on tmpfs, where fsync is free and the comparison meaningless.
+ */
 export function isDataInMemory(): boolean {
   return statfsSync(tmpdir()).type === tmpfsMagic;
 }

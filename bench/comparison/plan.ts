@@ -1,9 +1,9 @@
-/** What a comparison measures, and how long it may take. Decides, measures nothing. */
+/** Plans the workloads and durations of a comparison benchmark. Performs no measurements. */
 import type { Workload } from '../load/closed-loop.js';
 
 export interface PlannedWorkload extends Workload {
   title: string;
-  /** null: at all numbers of clients that were asked for; else at these of them alone. */
+  /** Restricts the workload to these client counts. Null runs it at every requested count. */
   onlyAt: readonly number[] | null;
 }
 
@@ -20,7 +20,7 @@ export const workloads: readonly PlannedWorkload[] = [
   },
 ];
 
-/** Doors that are there for one question need not answer all of them. */
+/** Endpoints that serve one specific comparison and run only a subset of the measurements. */
 const doorsLimited: Readonly<Record<string, { workloads: string[]; onlyAt: readonly number[] }>> = {
   'kvorum-primary': { workloads: ['put-256', 'get-256'], onlyAt: [1, 64, 256] },
   'kvorum-3': { workloads: ['put-256', 'get-256'], onlyAt: [1, 64, 256] },
@@ -35,7 +35,7 @@ export interface Step {
   clients: number;
 }
 
-/** The measurements of one door in one round, in order. */
+/** Returns the ordered measurements for one endpoint in one round. */
 export function stepsOf(door: string, clients: readonly number[]): Step[] {
   const limited = doorsLimited[door];
   return workloads
@@ -48,11 +48,11 @@ export function stepsOf(door: string, clients: readonly number[]): Step[] {
     );
 }
 
-/** What passes beside the measurements themselves. */
+/** Estimated overhead outside the measurements, per system start and per step. */
 const secondsPerStart = 54;
 const secondsPerStep = 0.4;
 
-/** How long each measurement may last so that the whole takes about `minutes`; at least half a second. */
+/** Returns the duration per measurement, at least 0.5 seconds, for a total run time of about `minutes`. */
 export function secondsPerMeasurement(
   minutes: number,
   shape: { rounds: number; systems: number; steps: number; idleSeconds: number },

@@ -1,4 +1,4 @@
-/** A finished comparison as Markdown tables, as JSON and as a picture. */
+/** Renders comparison results as Markdown tables, JSON and SVG charts. */
 import { svgPicture } from '../report/svg.js';
 import { ratioOf, spreadOf } from '../report/statistics.js';
 import { table } from '../report/table.js';
@@ -19,7 +19,7 @@ export function comparisonTables(comparison: Comparison): string {
   });
   const targets = judge(comparison);
   const parts = [...perWorkload, `### Each system\n\n${systemsTable(comparison)}`];
-  // Last in a terminal is what is seen first.
+  // Print the targets last, where they are most visible in a terminal.
   if (targets.length > 0) parts.push(`### Targets\n\n${targetsTable(targets)}`);
   return parts.join('\n\n');
 }

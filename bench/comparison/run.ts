@@ -1,6 +1,6 @@
 /**
- * The comparison itself: in each round every system is started alone on an empty folder, warmed up, driven
- * through all its doors, checked by reading back, and stopped.
+ * Runs the comparison benchmark. In each round, the systems run one at a time: each is started in an empty
+ * directory, warmed up, measured through all its endpoints, verified by reading back, and stopped.
  */
 import { mkdirSync, rmSync } from 'node:fs';
 import path from 'node:path';
@@ -18,17 +18,19 @@ export interface ComparisonOptions {
   rounds: number;
   seconds: number;
   warmUpSeconds: number;
-  /** For what warm-up and load leave to be done behind the replies: tables, checkpoints, old entries. */
+  /**
+   * Time allowed after warm-up and load for background work: table writes, checkpoints and log compaction.
+   */
   settleSeconds: number;
   idleSeconds: number;
   keys: number;
-  /** For data; what is put there is removed. */
+  /** Parent directory for the systems' data, which is removed after use. */
   folder: string;
   port: number;
   say: (line: string) => void;
 }
 
-/** One row: a door under a workload, one set of figures per round. */
+/** Results for one endpoint, workload and client count, with one set of figures per round. */
 export interface Row {
   door: string;
   workload: string;
@@ -40,7 +42,7 @@ export interface SystemFacts {
   name: string;
   promise: System['promise'];
   doors: { name: string; title: string }[];
-  /** While nobody asks for anything: percent of one core, all processes together. */
+  /** Idle CPU usage of all processes, as a percentage of one core. Null if not measured. */
   idleCpuPercent: number | null;
   residentMegabytes: number;
   fsyncs: FsyncCount | null;
@@ -106,12 +108,12 @@ class Round {
     await this.closing(running, first);
   }
 
-  /** Every key that will be read is written, then the programs have time to become fast. */
+  /** Preloads every key that will be read, then warms up the servers. */
   private async warmUp({ processes, doors }: RunningSystem, first: Door): Promise<void> {
     const read = workloads.filter(({ readShare }) => readShare > 0).map(({ valueBytes }) => valueBytes);
     for (const valueBytes of read) await preload(first, this.keyspace(valueBytes), preloadClients);
     for (const door of doors) {
-      // The first door warms the programs, the others only what is theirs.
+      // The first endpoint warms up the shared code, so the others need less time.
       const seconds = this.options.warmUpSeconds / (door === first ? 1 : 5);
       const load = { readShare: 0.5, clients: preloadClients, seconds };
       await measure(processes, door, this.keyspace(256), load);
@@ -120,7 +122,7 @@ class Round {
   }
 
   private async closing(running: RunningSystem, first: Door): Promise<void> {
-    // Through another connection than the one that wrote, and where it matters another member.
+    // Verify through a different connection than the writer's and, where applicable, a different member.
     const connection = await first.connect(1);
     let sampleCompared = 0;
     for (const keyspace of this.keyspaces.values()) {
@@ -152,7 +154,7 @@ class Round {
     });
   }
 
-  /** After the load, when nothing of it is left to be done. */
+  /** Measures idle CPU usage once background work has settled. Returns null if `idleSeconds` is 0. */
   private async idleCpuPercent({ processes }: RunningSystem): Promise<number | null> {
     const { idleSeconds, say } = this.options;
     if (idleSeconds === 0) return null;

@@ -1,12 +1,14 @@
 /**
- * What the comparison is held to: ratios to another system in the same run, and what an idle cluster may
- * cost.
+ * Performance targets for the comparison benchmark: ratios to other systems in the same run, and the CPU
+ * usage of an idle cluster.
  *
- * Each ratio is taken three times. Alike: clients of both sides know as much, and connect in the same way;
- * etcd's have a connection each to any member, as Kvorum's to any worker, while a client of Redis has to know
- * the master, so the one beside it knows the key's primary. Equal: the same clients, and Kvorum has three
- * workers, as many as the others have servers, where it has four by default. Strict: Kvorum's clients know
- * nothing, and the other side's do what is best for it.
+ * Each ratio is computed for three configurations:
+ * - `alike`: both sides' clients have the same routing knowledge. Against etcd, each client connects to an
+ *   arbitrary member or worker. Against Redis, whose clients must know the master, Kvorum clients know each
+ *   key's primary.
+ * - `equal`: like `alike`, but Kvorum runs three workers instead of the default four, matching the other
+ *   systems.
+ * - `strict`: Kvorum clients have no routing knowledge, and the other side's clients connect optimally.
  */
 import { ratioOf } from '../report/statistics.js';
 import type { Spread } from '../report/statistics.js';
@@ -14,7 +16,7 @@ import type { Comparison } from './run.js';
 
 type Measure = 'perSecond' | 'p50Millis' | 'p99Millis';
 
-/** Doors that are compared. */
+/** Names of the two endpoints being compared. */
 interface Pair {
   own: string;
   other: string;
@@ -26,7 +28,7 @@ interface RatioTarget {
   alike: Pair;
   equal: Pair;
   workload: string;
-  /** Each of them has to meet the target. */
+  /** Client counts. The target must be met at each of them. */
   clients: readonly number[];
   measure: Measure;
   mustHold: number;
@@ -74,6 +76,7 @@ export const ratioTargets: readonly RatioTarget[] = [
   },
 ];
 
+/** Required and desired limits for idle CPU usage, as a percentage of one core. */
 export const idleTarget = { mustHold: 5, aim: 2 };
 
 export type Verdict = 'aim met' | 'holds' | 'MISSED';
@@ -83,24 +86,23 @@ export interface Found {
   verdict: Verdict;
 }
 
-/** `pair`: null for a figure of Kvorum alone. */
+/** A result with the endpoints it compares. `pair` is null for a Kvorum-only measurement. */
 export type FoundFor = Found & { pair: Pair | null };
 
 export interface Judged {
   what: string;
-  /** A ratio, or percent of a core. */
+  /** Whether values are ratios or percentages of one core. */
   unit: '×' | '%';
-  /** More is better. */
   moreIsBetter: boolean;
   mustHold: number;
   aim: number;
-  /** null where there is nothing to compare with, or it was not measured. */
+  /** Null if there is no counterpart or it was not measured. */
   alike: FoundFor | null;
   equal: FoundFor | null;
   strict: FoundFor | null;
 }
 
-/** Targets whose systems were not measured are left out. */
+/** Evaluates the results against the targets, omitting targets whose systems were not measured. */
 export function judge(comparison: Comparison): Judged[] {
   const judged = ratioTargets.flatMap((target) => judgeRatio(comparison, target));
   const bounds = { moreIsBetter: false, ...idleTarget };
@@ -128,7 +130,7 @@ function judgeRatio(comparison: Comparison, target: RatioTarget): Judged[] {
   return isMeasured ? [{ what, unit: '×', ...bounds, ...found }] : [];
 }
 
-/** Over all numbers of clients of the target; null if one of them was not measured. */
+/** Returns the worst ratio across the target's client counts, or null if any was not measured. */
 function worstRatio(comparison: Comparison, target: RatioTarget, pair: Pair): Spread | null {
   const { workload, clients, measure } = target;
   const ratios = clients.map((count) =>
@@ -146,7 +148,7 @@ function verdictOn(ratio: Spread, bounds: Pick<Judged, 'moreIsBetter' | 'mustHol
   return { ratio, verdict: meets(aim) ? 'aim met' : meets(mustHold) ? 'holds' : 'MISSED' };
 }
 
-/** One door's figure divided by the other's; null if one of the two was not measured. */
+/** Divides the result of `pair.own` by that of `pair.other`. Returns null if either was not measured. */
 function ratioBetween(
   { rows }: Comparison,
   of: { pair: Pair; workload: string; clients: number; measure: Measure },

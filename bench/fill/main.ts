@@ -1,7 +1,6 @@
 /**
- * `npm run bench -- fill` writes many keys over REST and shows what they cost: memory of each worker while it
- * is filled, and how long a cluster on that data takes to start again, after an orderly end and after all of
- * it was killed at once.
+ * Bulk load benchmark (`npm run bench -- fill`). Writes many keys over REST, and reports each worker's memory
+ * during the load and the restart time after a graceful shutdown and after killing all processes.
  */
 import { Command } from 'commander';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
@@ -75,7 +74,7 @@ async function fill(workers: readonly WorkerUnderLoad[]): Promise<void> {
   await eachConnection(workers, Number(options.clients), client);
 }
 
-/** An overloaded worker says so; on a machine that is busy otherwise, deadlines are missed. */
+/** Retries a rejected write. Workers shed load when overloaded, and requests can time out on a busy host. */
 async function putAgain(connection: HttpConnection, index: number, body: Buffer): Promise<void> {
   let status = 0;
   for (let attempt = 0; attempt < attemptsMax; attempt += 1) {
@@ -102,7 +101,7 @@ async function eachConnection(
   );
 }
 
-/** Some of the keys are there. */
+/** Verifies that a sample of about 100 keys exists. */
 async function spotCheck(workers: readonly WorkerUnderLoad[]): Promise<void> {
   await eachConnection(workers, workers.length, async (connection) => {
     for (let index = 0; index < keys; index += Math.ceil(keys / 100)) {
@@ -112,7 +111,7 @@ async function spotCheck(workers: readonly WorkerUnderLoad[]): Promise<void> {
   });
 }
 
-/** Resident memory, in MB: all of it, and what no file stands behind. */
+/** Prints each worker's total and anonymous resident memory, in MB. */
 function memory(workers: readonly WorkerUnderLoad[]): void {
   const columns = workers.map(({ id, pid }) => {
     const text = readFileSync(`/proc/${pid}/status`, 'utf8');

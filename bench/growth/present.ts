@@ -1,10 +1,10 @@
-/** Growth as tables and curves. */
+/** Renders the scalability benchmark results as tables and charts. */
 import { svgPicture } from '../report/svg.js';
 import { table } from '../report/table.js';
 import type { LineChart } from '../report/svg.js';
 import type { Growth } from './run.js';
 
-/** Planning for a thousand workers. */
+/** Time limit for planning the placement for 1,000 workers, in milliseconds. */
 export const planningMillisMost = 1_000;
 
 export function growthText(growth: Growth): string {
@@ -46,13 +46,13 @@ export function growthText(growth: Growth): string {
   ].join('\n\n');
 }
 
-/** Sizes that are not measured here; 39 million values of 256 bytes are 10 GB. */
+/** Key counts that are extrapolated, not measured. 39 million values of 256 bytes are 10 GB. */
 const modelledRows = [39_000_000, 100_000_000];
 
-/** Through smaller sizes a line says nothing: starts of one size differ by more. */
+/** Minimum measured key count for extrapolation. Below it, run-to-run variance exceeds the trend. */
 const modelledFrom = 1_000_000;
 
-/** A straight line through what was measured, by least squares; null with fewer than two sizes. */
+/** Fits a straight line by least squares. Returns null with fewer than two distinct x values. */
 export function lineThrough(points: readonly { x: number; y: number }[]): ((x: number) => number) | null {
   const mean = (of: (point: { x: number; y: number }) => number) =>
     points.reduce((sum, point) => sum + of(point), 0) / points.length;

@@ -1,6 +1,6 @@
 /**
- * How costs grow: planning with the number of workers, a failover with the number of partitions, a start and
- * memory with the number of keys, a write with the number of workers on the same cores.
+ * Scalability benchmark. Measures planning time by worker count, failover time by partition count, startup
+ * time and memory by key count, and write cost by worker count on the same cores.
  */
 import path from 'node:path';
 import { partitionOf } from '../../core/ring/hash.js';
@@ -12,14 +12,16 @@ import type { KvorumStatus, Ring } from '../systems/kvorum.js';
 import type { ProcessGroup } from '../systems/process-group.js';
 
 export interface GrowthOptions {
-  /** Keys to fill with, ascending. */
+  /** Key counts to measure, in ascending order. */
   rows: readonly number[];
   partitions: readonly number[];
   workers: readonly number[];
   folder: string;
   port: number;
   say: (line: string) => void;
-  /** After each size that was started on, all so far: filling the next takes long and may be cut short. */
+  /**
+   * Receives partial results after each key count, because loading the next is slow and may be interrupted.
+   */
   measured: (growth: Growth) => void;
 }
 
@@ -35,9 +37,9 @@ const partitionsPerWorker = 16;
 const planningWorkers = [10, 100, 300, 1_000];
 const fillClients = 256;
 const evenWithinMs = 300_000;
-/** Of a worker's share of the primaries. */
+/** Maximum ratio of a worker's primary count to the average for the cluster to count as balanced. */
 const unevenMax = 1.1;
-/** More workers on the same cores see less load each, and become fast later. */
+/** With more workers on the same cores, each receives less load and takes longer to warm up. */
 const warmUpSeconds = 40;
 
 export async function grow(options: GrowthOptions): Promise<Growth> {
@@ -58,7 +60,7 @@ export async function grow(options: GrowthOptions): Promise<Growth> {
   return growth;
 }
 
-/** In processor time, which does not depend on what else runs here. */
+/** Measures placement planning in CPU time, which is independent of other load on the host. */
 export function timePlanning(workers: number): Growth['planning'][number] {
   const partitionCount = 2 ** Math.ceil(Math.log2(workers * partitionsPerWorker));
   const members = Array.from({ length: workers }, (_, index) => ({
@@ -81,7 +83,7 @@ export function timePlanning(workers: number): Growth['planning'][number] {
   return { workers, partitions: partitionCount, millis: first.millis, afterLossMillis };
 }
 
-/** Until a write to each of the partitions that lost their primary was acknowledged. */
+/** Kills a worker and measures the time until each partition that lost its primary acknowledges a write. */
 async function timeFailover(options: GrowthOptions, partitions: number): Promise<Growth['failover'][number]> {
   const more = ['--partitions', String(partitions), '--no-restart'];
   return withCluster(options, `failover-${partitions}`, more, async (_, status) => {
@@ -112,10 +114,7 @@ async function timeFailover(options: GrowthOptions, partitions: number): Promise
   });
 }
 
-/**
- * Primaries that came about otherwise than wished are moved a few at a time, which takes a while if they are
- * many.
- */
+/** Waits until primaries are balanced. They are moved a few at a time, which is slow with many partitions. */
 async function whenEven(port: number, status: KvorumStatus): Promise<Ring['partitions']> {
   const giveUpAt = performance.now() + evenWithinMs;
   for (;;) {
@@ -152,7 +151,7 @@ async function writeUntilTaken(write: () => Promise<void>): Promise<void> {
   }
 }
 
-/** One key for each partition. */
+/** Returns one key per partition, indexed by partition. */
 function keysOf(partitions: number): string[] {
   const keys: string[] = [];
   let found = 0;
@@ -182,7 +181,7 @@ async function measureWorkers(options: GrowthOptions, count: number): Promise<Gr
   });
 }
 
-/** The same folder filled further each time, then started again. */
+/** Grows a shared data directory to `rows` keys, then measures the restart time and memory. */
 async function timeStart(options: GrowthOptions, rows: number): Promise<Growth['start'][number]> {
   await withCluster(options, 'start', [], async (_, status) => {
     const door = anyWorker(status.workers.map(({ id, url }) => ({ id, url: new URL(url) })));

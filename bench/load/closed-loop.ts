@@ -1,4 +1,6 @@
-/** A closed loop of clients: each sends its next request when the last was answered. */
+/**
+ * Closed-loop load generator for any system: each client sends its next request after the previous response.
+ */
 import { LatencyHistogram } from './latency-histogram.js';
 import type { ProcessGroup } from '../systems/process-group.js';
 import type { Door } from '../systems/system.js';
@@ -6,14 +8,14 @@ import type { Connection } from '../wire/connection.js';
 import type { Keyspace } from './keyspace.js';
 
 export interface Workload {
-  /** Short and unique: put-256. */
+  /** Short unique name, such as `put-256`. */
   name: string;
   valueBytes: number;
-  /** 0: writes alone; 1: reads alone. */
+  /** Fraction of operations that are reads, from 0 to 1. */
   readShare: number;
 }
 
-/** Of one measurement. Processor time is in microseconds per operation. */
+/** Results of one measurement. CPU times are in microseconds per operation. */
 export interface Figures {
   operations: number;
   perSecond: number;
@@ -22,13 +24,13 @@ export interface Figures {
   p999Millis: number;
   serverCpuMicros: number;
   generatorCpuMicros: number;
-  /** Share of one core that the load generator took: near 1 it is what was measured. */
+  /** Fraction of one core used by the load generator. Near 1, the generator is the bottleneck. */
   generatorBusy: number;
   failed: number;
   firstFailure: string | null;
 }
 
-/** Not counted: the first requests on new connections. */
+/** Unmeasured initial period that excludes the first requests on new connections. */
 const settleSeconds = 0.2;
 const preloadAttempts = 10;
 
@@ -58,8 +60,9 @@ export async function openConnections(door: Door, clients: number): Promise<Conn
 }
 
 /**
- * Writes every key once, in an order that jumps about; a write that fails is tried again a few times.
- * `wrote` is told how many are there.
+ * Writes every key once, in scattered order, retrying failed writes.
+ *
+ * @param wrote - Called after each write with the number of keys written so far.
  */
 export async function preload(
   door: Door,
@@ -124,7 +127,7 @@ class Run {
     const { readShare, clients } = this.load;
     const value = keyspace.newValue();
     let counted = 0;
-    // On a machine that stands still for a moment, one operation of each client still counts.
+    // Count at least one operation per client, even if the host stalls for the whole measurement.
     for (let startedAt = performance.now(); startedAt < this.endAt || counted === 0;) {
       try {
         if (readShare > 0 && Math.random() < readShare) await this.read(connection);
@@ -148,7 +151,7 @@ class Run {
       throw new Error('a read found nothing, or a value of another size');
   }
 
-  /** A system that fails each request at once must not be asked for ever. */
+  /** Records a failure. Returns false after 1,000, so that a broken system is not called in a tight loop. */
   private mayGoOn(error: unknown): boolean {
     this.failed += 1;
     this.firstFailure ??= error instanceof Error ? error.message : String(error);

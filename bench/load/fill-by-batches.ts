@@ -1,10 +1,10 @@
-/** Writes many keys as fast as a store takes them: several hundred in each request. */
+/** Bulk-loads keys at maximum speed, using batches of several hundred writes. */
 import { HttpConnection } from '../wire/http-connection.js';
 
 export interface Filling {
   keys: number;
   valueBytes: number;
-  /** What all keys begin with. */
+  /** Common prefix of all keys. */
   prefix: string;
 }
 
@@ -12,7 +12,7 @@ const fillers = 8;
 const fillRows = 500;
 const fillAttempts = 50;
 
-/** Each of the fillers writes by one of these workers. */
+/** Writes the keys over concurrent connections distributed across the workers at `urls`. */
 export async function fillByBatches(urls: readonly URL[], filling: Filling): Promise<void> {
   const { keys, valueBytes, prefix } = filling;
   const startedAt = performance.now();

@@ -1,11 +1,11 @@
 /**
- * The keys of a workload, who writes which, and what was acknowledged last for each: so that a sample can be
- * read back and compared. Every key is written by one client only, hence its last value is known.
+ * Generates a workload's keys and tracks the last acknowledged write of each, so that a sample can be read
+ * back and verified. Each key has a single writer, so its latest value is known.
  */
 import type { Connection } from '../wire/connection.js';
 
 const keyBytes = 24;
-/** Sent and not acknowledged: either value may be there. */
+/** Stamp of a key with an unacknowledged write. Either the old or the new value may be stored. */
 const unknown = 0xffffffff;
 
 export class Keyspace {
@@ -29,7 +29,7 @@ export class Keyspace {
     return prefix + String(index).padStart(keyBytes - prefix.length, '0');
   }
 
-  /** One that this client alone writes. */
+  /** Returns the index of a random key that only `client` writes. */
   randomOwnKey(client: number, clients: number): number {
     const own = Math.ceil((this.keys - client) / clients);
     return Math.floor(Math.random() * own) * clients + client;
@@ -39,12 +39,12 @@ export class Keyspace {
     return Math.floor(Math.random() * this.keys);
   }
 
-  /** All of them, each once, for places from 0 on. */
+  /** Maps `place` to a key index. Positions 0 to `keys - 1` visit every key once, in scattered order. */
   scattered(place: number): number {
     return (place * this.stride) % this.keys;
   }
 
-  /** To be filled by `write`; each client needs one of its own. */
+  /** Allocates a value buffer for `write` to modify. Each client needs its own. */
   newValue(): Buffer {
     return Buffer.from(this.filling);
   }
@@ -59,8 +59,10 @@ export class Keyspace {
   }
 
   /**
-   * Reads up to `size` keys that were written and compares them byte for byte; nobody may be writing.
-   * Returns how many were compared; throws on the first that differs.
+   * Reads back up to `size` written keys and compares them byte for byte. No writes may be in flight.
+   *
+   * @returns The number of keys compared.
+   * @throws On the first mismatch.
    */
   async checkSample(connection: Connection, size: number): Promise<number> {
     let compared = 0;
@@ -82,7 +84,7 @@ export class Keyspace {
   }
 }
 
-/** Near the golden ratio of them, and without a common divisor, so that steps of it meet all. */
+/** Returns a stride near 0.618 × `keys` (golden ratio) that is coprime to `keys`, so it visits every key. */
 function strideOver(keys: number): number {
   const commonDivisor = (a: number, b: number): number => (b === 0 ? a : commonDivisor(b, a % b));
   let stride = Math.max(1, Math.round(keys * 0.618));

@@ -1,6 +1,6 @@
-/** Latencies in buckets one percent apart: bounded memory, however long the run, and cheap to add to. */
+/** Latency histogram with logarithmic buckets 1% apart. Uses constant memory and records in constant time. */
 const perBucket = Math.log(1.01);
-/** Up to more than a minute. */
+/** Number of buckets, enough for latencies of just over a minute. */
 const buckets = 1_820;
 
 export class LatencyHistogram {
@@ -24,7 +24,7 @@ export class LatencyHistogram {
     this.total += other.total;
   }
 
-  /** In milliseconds, within one percent; 0 if nothing was added. `share`: 0.99 for p99. */
+  /** Returns a quantile (0.99 for p99) in milliseconds, accurate to 1%, or 0 if the histogram is empty. */
   quantileMillis(share: number): number {
     let left = Math.max(1, Math.ceil(share * this.total));
     for (let bucket = 0; bucket < buckets && this.total > 0; bucket += 1) {

@@ -1,4 +1,4 @@
-/** Small writes at a steady rate, whatever else goes on: how long each takes, and how many fail. */
+/** Issues small writes at a fixed rate and records their latencies and failures. */
 import { HttpConnection } from '../wire/http-connection.js';
 import { LatencyHistogram } from './latency-histogram.js';
 
@@ -12,7 +12,7 @@ export class PacedWrites {
   private isOver = false;
   private readonly ended: Promise<unknown>;
 
-  /** Each client writes by one of these workers, and has one write under way at a time. */
+  /** Starts the clients, distributed across `urls`. Each has at most one write in flight. */
   constructor(
     urls: readonly URL[],
     private readonly perSecond = usual.perSecond,
@@ -26,7 +26,7 @@ export class PacedWrites {
     );
   }
 
-  /** What was seen since the last call. */
+  /** Returns and resets the results recorded since the previous call. */
   take(): { latencies: LatencyHistogram; failed: number } {
     const { latencies, failed } = this;
     this.latencies = new LatencyHistogram();
@@ -45,7 +45,7 @@ export class PacedWrites {
     for (; !this.isOver; dueAt += everyMs) {
       const early = dueAt - performance.now();
       if (early > 0) await new Promise((resolve) => setTimeout(resolve, early));
-      // One that had to wait for the one before counts from when it was due.
+      // Measure a delayed write from its scheduled time, to avoid coordinated omission.
       const startedAt = early > 0 ? performance.now() : dueAt;
       const key = `paced/${Math.floor(Math.random() * keys)}`;
       const { status } = await connection.request('PUT', `/v1/kv/${key}`, value);

@@ -1,6 +1,6 @@
 /**
- * `npm run bench -- named` tells what it costs that a write can be repeated: processor time of the workers
- * for one with an idempotency key ÷ one without, in turn on the same store.
+ * Idempotency key benchmark (`npm run bench -- named`). Reports the ratio of worker CPU time for writes with
+ * and without an idempotency key, measured alternately on the same cluster.
  */
 import { Command } from 'commander';
 import { startCluster } from '../cluster-under-load.js';
@@ -20,7 +20,7 @@ const options = program.opts<Record<'clients' | 'rounds' | 'seconds' | 'settle' 
 const ratioMost = 1.1;
 const cluster = await startCluster(Number(options.port));
 
-/** Microseconds of the workers for each write. */
+/** Returns the worker CPU time per write, in microseconds. */
 async function costOf(keyed: boolean, seconds: number): Promise<number> {
   const load = { method: 'PUT' as const, clients: Number(options.clients), keys: 10_000, valueBytes: 256 };
   const before = await cluster.cpuMicros();
@@ -33,7 +33,7 @@ try {
   for (const keyed of [true, false]) await costOf(keyed, Number(options.settle) / 2);
   const ratios: number[] = [];
   for (let round = 0; round < Number(options.rounds); round += 1) {
-    // Whoever comes first in a round comes second in the next.
+    // Alternate the order in each round to cancel ordering effects.
     const isFirst = round % 2 === 0;
     const [first, second] = [
       await costOf(isFirst, Number(options.seconds)),

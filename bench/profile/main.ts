@@ -1,7 +1,7 @@
 /**
- * `npm run bench -- profile`: one kind of load on a cluster of real processes, and where the workers'
- * processor time goes, per operation: by thread from the kernel's books, by part of the program and by
- * function from V8's profiler. With `--clients 0`: what an idle cluster does, per second.
+ * CPU profiler (`npm run bench -- profile`). Applies one workload to a real cluster and breaks down worker
+ * CPU time per operation: by thread from kernel accounting, and by module and function from the V8 profiler.
+ * With `--clients 0`, profiles an idle cluster and reports per second.
  */
 import { Command } from 'commander';
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
@@ -46,11 +46,11 @@ interface Options {
 const options = program.opts<Options>();
 const top = Number(options.top);
 const seconds = Number(options.seconds);
-/** For the profilers to start, and for the profiles to be written. */
+/** Time allowed for the profilers to start or to write their profiles. */
 const profilerMs = 3_000;
 
 const folder = path.resolve(options.keep ?? mkdtempSync(path.join(tmpdir(), 'kvorum-profile-')));
-// Every thread writes there as it starts, and would end if there were no such folder.
+// Every thread writes to this directory on startup and would crash if it did not exist.
 mkdirSync(folder, { recursive: true });
 const recorder = pathToFileURL(path.join(import.meta.dirname, 'recorder.js')).href;
 const cluster = await startCluster(Number(options.port), {
@@ -73,11 +73,11 @@ async function measure({ workers, controllerPid }: ClusterUnderLoad): Promise<vo
     await pause(forSeconds * 1_000);
     return forSeconds;
   };
-  // Something to read; and code that has been compiled.
+  // Preload keys for reads, then warm up the JIT.
   if (options.method === 'GET')
     await runLoad(workers, { ...loadOptions(Number(options.settle)), method: 'PUT' });
   await load(Number(options.settle));
-  // First without the profilers, which cost time themselves.
+  // Measure thread times before starting the profilers, which add overhead.
   const sharedBefore = await sharedWork(workers);
   const before = threadTimes(folder, pids);
   const operations = await load(seconds);

@@ -1,6 +1,6 @@
 /**
- * Where the samples of V8's profiles fell: by part of the program (the file that a function stands in) and by
- * function. Native work counts for the function that called it.
+ * Aggregates V8 CPU profile samples by module and by function. Native time is attributed to the calling
+ * function.
  */
 import { readdirSync, readFileSync } from 'node:fs';
 import path from 'node:path';
@@ -23,13 +23,13 @@ export interface Share {
 }
 
 export interface ThreadProfile {
-  /** All samples in which the thread did anything, waiting in a system call included. */
+  /** Total duration of non-idle samples, including time blocked in system calls. */
   busyMicros: number;
   parts: Share[];
   functions: Share[];
 }
 
-/** Kept apart from the program's parts. */
+/** Pseudo-frames that are excluded from the totals. */
 const idleNames = new Set(['(idle)', '(root)']);
 
 function partOf({ functionName, url }: ProfileNode['callFrame']): string {
@@ -45,7 +45,7 @@ function sorted(sums: ReadonlyMap<string, number>): Share[] {
   return [...sums].map(([name, micros]) => ({ name, micros })).sort((a, b) => b.micros - a.micros);
 }
 
-/** All profiles of one kind of thread together. */
+/** Aggregates all profiles in `folder` for the given thread name. */
 export function summarize(folder: string, thread: string): ThreadProfile {
   const parts = new Map<string, number>();
   const functions = new Map<string, number>();

@@ -1,10 +1,10 @@
 /**
- * Loaded into every thread of a process that is to be profiled (`node --import`). SIGUSR2 starts and stops
- * V8's sampling profiler on all threads at once; each writes its profile, and says which kernel thread it is,
- * so that the processor time of the kernel's books can be told apart by thread.
+ * Profiling hook, loaded into every thread of a process with `node --import`. SIGUSR2 toggles the V8 sampling
+ * profiler on all threads. Each thread writes its profile and records its kernel thread ID, so that kernel
+ * CPU accounting can be attributed to named threads.
  *
- *   PROFILE_FOLDER/<pid>-<thread>-<tid>.tid          at once: the thread is there
- *   PROFILE_FOLDER/<pid>-<thread>-<tid>.cpuprofile   after the second signal
+ *   PROFILE_FOLDER/<pid>-<thread>-<tid>.tid          written when the thread starts
+ *   PROFILE_FOLDER/<pid>-<thread>-<tid>.cpuprofile   written after the second signal
  */
 import { readlinkSync, writeFileSync } from 'node:fs';
 import { Session } from 'node:inspector';

@@ -1,10 +1,10 @@
 /**
- * How much of their work the workers do at once, from their own metrics: a turn of the event loop and a
- * commit have a price each, which all operations in them share.
+ * Measures batching efficiency from worker metrics. Each event loop iteration and log commit has a fixed cost
+ * that is amortized over the operations in it.
  */
 import type { WorkerUnderLoad } from '../cluster-under-load.js';
 
-/** Totals of all workers. */
+/** Counters summed over all workers. */
 export interface SharedWork {
   turns: number;
   commits: number;
@@ -32,7 +32,7 @@ function valueOf(text: string, series: string): number {
   return Number(line.slice(series.length));
 }
 
-/** As a sentence, between two looks. */
+/** Formats the difference between two samples as per-operation averages. */
 export function sharedWorkText(before: SharedWork, after: SharedWork, operations: number): string {
   const grown = (name: keyof SharedWork) => after[name] - before[name];
   const each = (count: number) => (count / Math.max(1, operations)).toFixed(2);

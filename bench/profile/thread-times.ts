@@ -1,7 +1,7 @@
-/** Processor time of each thread of the workers, from the kernel's books. */
+/** Reads the CPU time of each worker thread from /proc. */
 import { readdirSync, readFileSync } from 'node:fs';
 
-/** Microseconds by the name of the thread, over all processes. */
+/** CPU time in microseconds and thread count by thread name, summed over all processes. */
 export type ThreadTimes = Map<string, { userAndSystem: number; threads: number }>;
 
 interface KnownThread {
@@ -10,7 +10,7 @@ interface KnownThread {
   tid: number;
 }
 
-/** What the recorders have said of their threads. */
+/** Lists the threads that `recorder.ts` has registered in `folder`. */
 function knownThreads(folder: string): KnownThread[] {
   return readdirSync(folder).flatMap((file) => {
     const [, pid, name = '', tid] = /^(\d+)-(.+)-(\d+)\.tid$/.exec(file) ?? [];
@@ -18,7 +18,7 @@ function knownThreads(folder: string): KnownThread[] {
   });
 }
 
-/** Nanoseconds on a processor so far; 0 for a thread that has ended. */
+/** Returns a thread's cumulative CPU time in nanoseconds, or 0 if it has exited. */
 function threadNanos(pid: number, tid: number): number {
   try {
     return Number(readFileSync(`/proc/${pid}/task/${tid}/schedstat`, 'utf8').split(' ')[0]);
@@ -27,7 +27,7 @@ function threadNanos(pid: number, tid: number): number {
   }
 }
 
-/** So far. Threads of V8 and libuv, which no recorder runs in, are summed as `others`. */
+/** Returns cumulative CPU times. V8 and libuv threads have no recorder and are summed as `others`. */
 export function threadTimes(folder: string, pids: readonly number[]): ThreadTimes {
   const names = new Map(knownThreads(folder).map(({ pid, tid, name }) => [`${pid}/${tid}`, name]));
   const times: ThreadTimes = new Map();

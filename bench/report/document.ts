@@ -1,6 +1,6 @@
 /**
- * Tables into a document: the text between two marks is replaced by what was measured, and added with its
- * marks where the document has none yet.
+ * Writes benchmark results into a Markdown document. Replaces the text between two markers, or appends a new
+ * section if the markers are absent.
  *
  *   <!-- measured: NAME -->  …  <!-- end of NAME -->
  */
@@ -8,14 +8,16 @@ import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 
 export interface Section {
-  /** Of the marks, and of the picture beside the document. */
+  /** Name used in the markers and for the SVG file. */
   name: string;
   text: string;
-  /** null for none. */
+  /** SVG source, or null if the section has no chart. */
   picture: string | null;
 }
 
-/** Throws if the document has one mark without the other. */
+/**
+ * Returns `document` with the section replaced or appended. Throws if its markers are unpaired or reversed.
+ */
 export function withSection(document: string, name: string, text: string): string {
   const [begin, end] = [`<!-- measured: ${name} -->`, `<!-- end of ${name} -->`];
   const from = document.indexOf(begin);
@@ -25,7 +27,7 @@ export function withSection(document: string, name: string, text: string): strin
   return `${document.slice(0, from + begin.length)}\n\n${text.trim()}\n\n${document.slice(to)}`;
 }
 
-/** The picture lies in a folder named like the document. */
+/** Writes a section to `file`. The chart is saved in a sibling directory named after the document. */
 export function writeSection(file: string, { name, text, picture }: Section): void {
   const { dir, name: folder } = path.parse(file);
   const shown = picture === null ? text : `${text}\n\n![${name}](${folder}/${name}.svg)`;

@@ -1,13 +1,13 @@
-/** The few statistics that a comparison in rounds needs. */
+/** Summary statistics for benchmarks that run in rounds. */
 
-/** The middle, and how far single rounds lie from it. */
+/** Median, minimum and maximum across rounds. */
 export interface Spread {
   median: number;
   least: number;
   most: number;
 }
 
-/** At least one value. */
+/** Summarizes `values`, which must not be empty. */
 export function spreadOf(values: readonly number[]): Spread {
   const sorted = [...values].sort((a, b) => a - b);
   const at = (index: number) => sorted[index] ?? NaN;
@@ -16,7 +16,7 @@ export function spreadOf(values: readonly number[]): Spread {
   return { median, least: at(0), most: at(sorted.length - 1) };
 }
 
-/** Round by round, since the machine's mood is shared within a round and not between rounds. */
+/** Summarizes per-round ratios. Results are paired by round because host noise varies between rounds. */
 export function ratioOf(own: readonly number[], other: readonly number[]): Spread {
   const rounds = Math.min(own.length, other.length);
   return spreadOf(Array.from({ length: rounds }, (_, round) => (own[round] ?? NaN) / (other[round] ?? NaN)));

@@ -1,10 +1,7 @@
-/**
- * Charts as SVG, several in one picture: no package, and legible on a light and on a dark page, since the
- * picture follows the reader's colour scheme.
- */
+/** Dependency-free SVG renderer for a grid of charts. The image adapts to light and dark color schemes. */
 export interface BarSeries {
   name: string;
-  /** One per group; null leaves a gap. */
+  /** One value per group. Null leaves a gap. */
   values: readonly (number | null)[];
 }
 
@@ -30,7 +27,7 @@ export interface LineChart {
 
 export type Chart = BarChart | LineChart;
 
-/** One colour per name, the same in every chart of the picture. */
+/** Series palette. A series name has the same color in every chart of an image. */
 const colours = ['#2f6fde', '#7fb0f5', '#e07b39', '#f0b98d', '#4f9d69', '#a06cc8'];
 const chartWidth = 430;
 const chartHeight = 250;
@@ -151,7 +148,7 @@ function drawLines(
   return [...curves, ...labelled, xTitle].join('');
 }
 
-/** The least of a few round numbers that is not below; each has four round quarters. */
+/** Rounds `value` up to an axis maximum whose quarters are also round numbers. */
 export function niceTop(value: number): number {
   if (value <= 0) return 1;
   const power = 10 ** Math.floor(Math.log10(value));
@@ -160,7 +157,7 @@ export function niceTop(value: number): number {
   return factor * power;
 }
 
-/** Three significant digits; thousands as k, millions as M. */
+/** Formats a number with three significant digits and a `k` or `M` suffix. */
 export function short(value: number): string {
   if (value >= 1_000_000) return `${trimmed(value / 1_000_000)}M`;
   if (value >= 1_000) return `${trimmed(value / 1_000)}k`;

@@ -1,4 +1,4 @@
-/** Tables that read well in a terminal and paste as Markdown. */
+/** Formats Markdown tables, padded so that they are also readable in a terminal. */
 
 export type Align = 'left' | 'right';
 

@@ -1,6 +1,6 @@
 /**
- * `npm run bench -- scan` lists, counts and exports a million keys, while others write: what that costs the
- * workers in memory, and the writes in time.
+ * Scan benchmark (`npm run bench -- scan`). Lists, counts and exports a million keys by default, and measures
+ * worker memory and the impact on the latency of concurrent writes.
  */
 import { execFile } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
@@ -34,7 +34,7 @@ const reader = path.join(import.meta.dirname, 'reader.js');
 
 interface Phase {
   latencies: LatencyHistogram;
-  /** Of each round, times what it was alone in the same round. */
+  /** Per-round ratio of write p99 during the scan to write p99 without it. */
   slower: number[];
   megabytes: number;
   failed: number;
@@ -46,7 +46,7 @@ let cluster = await startCluster(Number(options.port), {}, folder);
 try {
   const urls = cluster.workers.map(({ url }) => url);
   await fillByBatches(urls, { keys, valueBytes: Number(options.valueBytes), prefix: 'scan/' });
-  // Filling leaves its own traces in memory.
+  // Restart the cluster so that memory used by the initial load does not affect the measurement.
   await cluster.stop();
   cluster = await startCluster(Number(options.port), {}, folder);
   const phases = await measure();
@@ -61,7 +61,7 @@ process.exit();
 async function measure(): Promise<Map<string, Phase>> {
   const writes = new PacedWrites(cluster.workers.map(({ url }) => url));
   const phases = new Map<string, Phase>();
-  // Once without counting: code that was never run is slow.
+  // Round 0 warms up the JIT and is not counted.
   for (let round = 0; round <= Number(options.rounds); round += 1) {
     for (const read of reads) {
       const alone = await phase(writes, null);
@@ -108,7 +108,7 @@ function add(phases: Map<string, Phase>, name: string, seen: Seen, slower: numbe
   phases.set(name, known);
 }
 
-/** True if all targets are met. */
+/** Prints the results. Returns true if all targets are met. */
 function report(phases: ReadonlyMap<string, Phase>): boolean {
   let areMet = true;
   const rows = [...phases].map(([name, seen]) => {

@@ -1,10 +1,10 @@
 /**
- * Reads all keys again and again until its time is over, in a process of its own: what it takes in must not
- * delay the writes that are timed.
+ * Scans all keys repeatedly for a fixed duration. Runs in a separate process so that receiving the data does
+ * not delay the measured writes.
  *
  *   node reader.js list|count|export SECONDS URL…
  *
- * Ends with a line of JSON: how many calls were answered, and how many bytes they had.
+ * On exit, prints one JSON line with the number of requests, bytes received and failures.
  */
 import { get } from 'node:http';
 
@@ -13,7 +13,7 @@ const endAt = performance.now() + Number(seconds) * 1_000;
 const said = { calls: 0, bytes: 0, failed: 0 };
 const tailLength = 2_000;
 
-/** Resolves with the end of the body, cut short when the time is over. */
+/** Sends a GET request and resolves with the tail of the body. Aborts the download when the run ends. */
 function ask(target: string): Promise<string> {
   const url = new URL(target, urls[said.calls % urls.length]);
   return new Promise((resolve, reject) => {

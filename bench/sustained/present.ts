@@ -1,4 +1,4 @@
-/** A sustained run as a verdict, a table by minute, JSON and curves. */
+/** Evaluates a sustained load run against its targets and renders it as a table and charts. */
 import { svgPicture } from '../report/svg.js';
 import { table } from '../report/table.js';
 import { warmUpSeconds } from './run.js';
@@ -9,14 +9,14 @@ export const lastToFirstMustHold = 0.85;
 export const refillMustHold = 0.7;
 
 export interface SustainedVerdict {
-  /** Writes per second of the last minute, divided by those of the first after the warm-up. */
+  /** Write throughput in the last minute divided by that in the first minute after warm-up. */
   lastToFirst: number;
-  /** Writes per second while replicas were refilled, by those before; null if nothing was refilled. */
+  /** Write throughput during the replica rebuild divided by that before it. Null if there was no rebuild. */
   refillToBefore: number | null;
   logMegabytesMost: number;
   walMegabytesMost: number;
   residentMegabytesMost: number;
-  /** Memory at the end by memory after the warm-up: what grows without bound shows here. */
+  /** Memory at the end divided by memory after warm-up. Reveals unbounded growth. */
   residentEndToFirst: number;
   p999Millis: number;
   failed: number;

@@ -1,7 +1,7 @@
 /**
- * Sustained load: all keys are written once; then random writes over them for minutes, seen in windows, with
- * what the files and the processes have grown to. A run may lose a worker with its disk half-way, to see what
- * its refilling costs the clients of the others.
+ * Sustained load benchmark. Preloads all keys, then overwrites them at random for minutes, recording
+ * throughput, latency, file sizes and memory per time window. Optionally destroys a worker and its disk
+ * halfway through to measure the impact of the rebuild on clients.
  */
 import { readdirSync, rmSync, statSync } from 'node:fs';
 import path from 'node:path';
@@ -19,7 +19,7 @@ export interface SustainedOptions {
   clients: number;
   keys: number;
   valueBytes: number;
-  /** Half-way, kill one worker and remove its disk. */
+  /** Whether to kill one worker and delete its data directory halfway through. */
   refill: boolean;
   folder: string;
   port: number;
@@ -27,7 +27,7 @@ export interface SustainedOptions {
 }
 
 export interface Window {
-  /** Since the load began, at the end of the window. */
+  /** Time from the start of the load to the end of this window. */
   atSeconds: number;
   seconds: number;
   operations: number;
@@ -37,16 +37,16 @@ export interface Window {
   p99Millis: number;
   p999Millis: number;
   serverCpuMicros: number;
-  /** All workers together; the write-ahead log is the largest of all. */
+  /** Log and table sizes are summed over all workers. `walMegabytes` is the largest single WAL. */
   logMegabytes: number;
   tableMegabytes: number;
   walMegabytes: number;
   residentMegabytes: number;
-  /** A worker is away, or replicas of it are being filled. */
+  /** Whether a worker is down or its replicas are being rebuilt. */
   refilling: boolean;
 }
 
-/** Before the load: writes per second of the first and of the last tenth of the keys. */
+/** Preload statistics: duration, and write throughput for the first and last 10% of the keys. */
 export interface Filling {
   seconds: number;
   firstPerSecond: number;
@@ -57,7 +57,7 @@ export interface Sustained {
   filling: Filling;
   windows: Window[];
   sampleCompared: number;
-  /** Over the whole run, warm-up left out. */
+  /** p99.9 latency over the entire run, excluding warm-up. */
   p999Millis: number;
 }
 
@@ -95,7 +95,7 @@ class Load {
 
   async run(): Promise<Sustained> {
     const workers = this.status.workers.map(({ id, url }) => ({ id, url: new URL(url) }));
-    // The last worker is the one that may be lost: nobody is connected to it, others pass requests on to it.
+    // The last worker may be killed, so clients do not connect to it. It receives only forwarded requests.
     const door = anyWorker(this.options.refill ? workers.slice(0, -1) : workers);
     const filling = await this.fill(door);
     const connections = await openConnections(door, this.options.clients);
@@ -110,7 +110,7 @@ class Load {
     return { filling, windows: this.windows, sampleCompared, p999Millis };
   }
 
-  /** The tables have the size that they keep before anything is measured. */
+  /** Preloads all keys so that the tables reach their final size before the measurement. */
   private async fill(door: Door): Promise<Filling> {
     const { keyspace, options } = this;
     const tenth = keyspace.keys / 10;
@@ -190,7 +190,7 @@ class Load {
     return isBack && status.partitions.fullyReplicated === status.partitions.total;
   }
 
-  /** The launcher starts it again after five seconds, with an empty disk. */
+  /** Kills the last worker and deletes its data. The launcher restarts it after five seconds. */
   private loseWorker(): void {
     const last = this.status.workers.at(-1);
     if (last === undefined) return;
@@ -201,7 +201,7 @@ class Load {
   }
 }
 
-/** Of the whole: compilers and caches become warm. */
+/** Returns the initial part of a run of `seconds` that is excluded as JIT and cache warm-up. */
 export function warmUpSeconds(seconds: number): number {
   return Math.min(60, seconds / 5);
 }

@@ -1,8 +1,9 @@
 /**
- * etcd with three members and its defaults, reached over gRPC and through its JSON gateway. Each once in the
- * way that suits etcd best: clients speak to the leader, which need not pass requests on, and over gRPC they
- * share a few connections, which spares it much of the processor time that one for each would cost. And once
- * as programs do that know nothing of each other or of the leader: a connection for each, to any member.
+ * Runs a three-member etcd cluster with default settings, accessed over gRPC and through the JSON gateway.
+ *
+ * Each protocol has two endpoints. The optimal one connects to the leader, which avoids forwarding, and with
+ * gRPC shares a few connections, which saves much CPU time. The `-any` endpoint models independent
+ * applications: one connection per client, to an arbitrary member.
  */
 import { mkdirSync } from 'node:fs';
 import path from 'node:path';
@@ -65,12 +66,12 @@ function startMember(processes: ProcessGroup, folder: string, port: number, memb
     ...['--initial-cluster', members.map((of) => `m${of}=${peer(of)}`).join(',')],
     ...['--initial-cluster-state', 'new', '--logger', 'zap', '--log-level', 'error'],
   ];
-  // etcd 3.4 wants this said where it is not tested upstream.
+  // etcd 3.4 requires this variable on architectures that are not tested upstream.
   const env = process.arch === 'x64' ? {} : { ETCD_UNSUPPORTED_ARCH: process.arch };
   processes.start('etcd', etcdArguments, path.join(folder, `m${member}.log`), env);
 }
 
-/** null while the members do not agree on a leader. */
+/** Returns the leader's client port, or null if the members do not yet agree on a leader. */
 async function leaderPort(port: number): Promise<number | null> {
   const statuses: MemberStatus[] = [];
   for (const member of members) {
@@ -118,7 +119,7 @@ function portOf(ports: readonly number[], client: number): number {
   return port;
 }
 
-/** Closing is left to the end of the members: other clients use the same connection. */
+/** Wraps a gRPC connection as a `Connection`. `close` is a no-op because other clients may share it. */
 export function grpcKeys(connection: GrpcConnection): Connection {
   return {
     async put(key, value) {

@@ -1,7 +1,6 @@
 /**
- * How often each process of a system syncs its files while a number of writes is made, one after another:
- * what shows that a reply means the same on both sides. strace counts; it slows the system down, so this is a
- * run of its own.
+ * Counts fsync calls per process during sequential writes, to verify that the compared systems provide the
+ * same durability. Uses strace, which slows the system down, so it runs separately from other measurements.
  */
 import { spawn, spawnSync } from 'node:child_process';
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
@@ -11,13 +10,13 @@ import type { ProcessGroup } from './process-group.js';
 
 export interface FsyncCount {
   writes: number;
-  /** Syncs per write of each process that made any, the busiest first. */
+  /** Sync calls per write for each process that made any, in descending order. */
   perWrite: number[];
 }
 
 const traced = 'trace=fsync,fdatasync,sync_file_range,msync';
 
-/** null where strace is missing or may not look. */
+/** Counts sync calls during `writes` writes. Returns null if strace is missing or not permitted to attach. */
 export async function countFsyncs(
   processes: ProcessGroup,
   writes: number,
@@ -40,7 +39,7 @@ export async function countFsyncs(
     await new Promise((resolve) => setTimeout(resolve, 1_000));
     if (tracer.exitCode !== null) return null;
     for (let index = 0; index < writes; index += 1) await write(index);
-    // The third replica is not waited for, and its syncs belong to the writes as well.
+    // Writes do not wait for the third replica, so allow time for its syncs to be counted.
     await new Promise((resolve) => setTimeout(resolve, 500));
     tracer.kill('SIGINT');
     await ended;
@@ -53,7 +52,10 @@ export async function countFsyncs(
   }
 }
 
-/** Calls of each process, the most first. Lines are "thread call(…) = 0"; resumed halves are not calls. */
+/**
+ * Counts sync calls per process in strace output, in descending order. Lines have the form "thread call(…) =
+ * 0". "resumed" continuation lines are ignored.
+ */
 export function perProcess(trace: string, processOfThread: ReadonlyMap<number, number>): number[] {
   const counts = new Map<number, number>();
   for (const [, thread] of trace.matchAll(/^(\d+) +(?:fsync|fdatasync|sync_file_range|msync)\(/gm)) {

@@ -1,7 +1,4 @@
-/**
- * Kvorum whose clients have to use TLS and show a token: what that costs beside the same store without
- * either.
- */
+/** Runs Kvorum with client TLS and token authentication, to measure their overhead. */
 import { readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { hashOfToken, newToken } from '../../platform/access/static-token.js';

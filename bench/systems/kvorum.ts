@@ -1,6 +1,6 @@
 /**
- * Kvorum as `npm start` starts it: a controller and four workers, all defaults. And with three workers, as
- * many servers as the others have: on the cores of one machine each more has its price.
+ * Runs Kvorum with the defaults of `npm start` (a controller and four workers), or with three workers to
+ * match the other systems. Each additional worker adds overhead when all share one host.
  */
 import path from 'node:path';
 import { HttpConnection } from '../wire/http-connection.js';
@@ -57,12 +57,12 @@ export function startLauncher(folder: string, port: number, more: string[]): Pro
   return processes;
 }
 
-/** Until every partition has all its replicas. */
+/** Waits until every partition is fully replicated and returns the cluster status. */
 export async function whenReplicated(processes: ProcessGroup, port: number): Promise<KvorumStatus> {
   await processes.whenReady('kvorum', async () => {
     const { workers, partitions } = await readStatus(port);
     const own = processes.pids();
-    // On ports that are taken, another store would answer.
+    // If the ports were already in use, the status would come from a different cluster.
     if (!workers.every(({ pid }) => own.includes(pid))) return false;
     return partitions.total > 0 && partitions.fullyReplicated === partitions.total;
   });
@@ -81,7 +81,10 @@ export async function readRing(port: number): Promise<Ring> {
   return (await reply.json()) as Ring;
 }
 
-/** A client that knows nothing: each has one connection, to one of the workers, which passes requests on. */
+/**
+ * Creates an endpoint without client-side routing. Each client connects to one worker, which forwards
+ * requests.
+ */
 export function anyWorker(workers: readonly KvorumWorker[], { name, title } = ownName): Door {
   return {
     name,
@@ -98,7 +101,7 @@ export function anyWorker(workers: readonly KvorumWorker[], { name, title } = ow
   };
 }
 
-/** A client that knows the ring: each request goes to the primary of its key. */
+/** Creates an endpoint that uses the ring to send each request directly to the key's primary. */
 async function primaries(
   { name, title }: DoorName,
   workers: readonly KvorumWorker[],

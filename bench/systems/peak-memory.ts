@@ -1,7 +1,7 @@
-/** The most that a process had in memory, from proc(5). */
+/** Reads and resets the peak resident memory of a process (`VmHWM`, see proc(5)). */
 import { readFileSync, writeFileSync } from 'node:fs';
 
-/** Since it began, or since the peak was forgotten; 0 if it has ended. */
+/** Returns the peak since process start or the last `forgetPeak`, or 0 if the process has exited. */
 export function peakBytes(pid: number): number {
   try {
     const status = readFileSync(`/proc/${pid}/status`, 'utf8');
@@ -11,7 +11,7 @@ export function peakBytes(pid: number): number {
   }
 }
 
-/** From now on the peak is counted anew. */
+/** Resets the recorded peak. */
 export function forgetPeak(pid: number): void {
   writeFileSync(`/proc/${pid}/clear_refs`, '5');
 }

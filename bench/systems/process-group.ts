@@ -1,6 +1,5 @@
 /**
- * The processes of one system: started, measured together with all their descendants from /proc, stopped
- * together.
+ * Starts and stops the processes of a system under test, and measures them and their descendants via /proc.
  */
 import { spawn } from 'node:child_process';
 import type { ChildProcess } from 'node:child_process';
@@ -8,12 +7,12 @@ import { closeSync, openSync, readFileSync, readdirSync } from 'node:fs';
 import path from 'node:path';
 
 const stopTimeoutMs = 30_000;
-/** Generous: a machine may be busy with other things. */
+/** Generous, because the host may be under other load. */
 const readyTimeoutMs = 240_000;
-/** USER_HZ, which is 100 on every Linux that Node runs on: proc(5) counts processor time in these. */
+/** Duration of a CPU time tick in proc(5). USER_HZ is 100 on every Linux that Node.js supports. */
 const microsPerTick = 10_000;
 
-/** However this program ends, nobody is left behind. */
+/** Running child processes, which are killed when this process exits. */
 const alive = new Set<ChildProcess>();
 process.once('exit', () => {
   for (const child of alive) child.kill('SIGKILL');
@@ -28,13 +27,15 @@ interface ProcessFacts {
 export class ProcessGroup {
   private readonly children: ChildProcess[] = [];
   private readonly logFiles: string[] = [];
-  /** Of each process as it was seen last: those that have ended count on. */
+  /** Last observed CPU ticks by PID. Exited processes are retained so that they count toward the total. */
   private readonly ticks = new Map<number, number>();
 
-  /** `stopSignal`: SIGKILL for programs whose last words cost seconds and whose data is thrown away. */
+  /**
+   * @param stopSignal - Use SIGKILL for systems whose graceful shutdown is slow and whose data is discarded.
+   */
   constructor(private readonly stopSignal: 'SIGTERM' | 'SIGKILL' = 'SIGTERM') {}
 
-  /** What it says goes to `logFile`, which is shown if it ends early. */
+  /** Spawns a process and sends its output to `logFile`, which is included in the error if startup fails. */
   start(program: string, programArguments: string[], logFile: string, env: NodeJS.ProcessEnv = {}): void {
     const log = openSync(logFile, 'a');
     const child = spawn(program, programArguments, {
@@ -50,7 +51,7 @@ export class ProcessGroup {
     this.logFiles.push(logFile);
   }
 
-  /** Asks until `isReady` says so; throws when a process ends or too much time has passed. */
+  /** Polls until `isReady` returns true. Throws if a process exits or the timeout expires. */
   async whenReady(what: string, isReady: () => Promise<boolean>): Promise<void> {
     const giveUpAt = Date.now() + readyTimeoutMs;
     while (
@@ -66,12 +67,14 @@ export class ProcessGroup {
     throw new Error(`${what} did not become ready in time; it said:\n${said}`);
   }
 
-  /** Of all processes that run, in the order in which they were started, then their descendants. */
+  /** Returns the PIDs of running processes in start order, followed by their descendants. */
   pids(): number[] {
     return this.facts().map(({ pid }) => pid);
   }
 
-  /** Processor time so far, user and system, in microseconds; of one that ended, until the last look. */
+  /**
+   * Returns cumulative user and system CPU time, in microseconds. Exited processes count as last observed.
+   */
   cpuMicros(): number {
     for (const { pid, ticks } of this.facts()) this.ticks.set(pid, ticks);
     let sum = 0;
@@ -79,7 +82,7 @@ export class ProcessGroup {
     return sum * microsPerTick;
   }
 
-  /** What each process has in memory; pages they share count in each. */
+  /** Returns the total resident memory. Shared pages are counted once per process. */
   residentBytes(): number {
     return this.pids().reduce((sum, pid) => sum + readResidentBytes(pid), 0);
   }
@@ -106,7 +109,7 @@ export class ProcessGroup {
       all.map(readFacts).flatMap((facts) => (facts === null ? [] : [[facts.pid, facts]])),
     );
     const wanted = new Set(this.children.map(({ pid }) => pid ?? -1));
-    // A parent may have a higher number than its child, hence until nothing is added.
+    // Iterate to a fixed point, because a parent can have a higher PID than its child.
     for (let before = -1; before !== wanted.size;) {
       before = wanted.size;
       for (const { pid, parent } of known.values()) if (wanted.has(parent)) wanted.add(pid);
@@ -115,7 +118,7 @@ export class ProcessGroup {
   }
 }
 
-/** Nothing if the process has ended meanwhile. */
+/** Reads a /proc file of a process. Returns an empty string if the process has exited. */
 function readAbout(pid: string, file: 'stat' | 'status'): string {
   try {
     return readFileSync(`/proc/${pid}/${file}`, 'utf8');
@@ -124,11 +127,11 @@ function readAbout(pid: string, file: 'stat' | 'status'): string {
   }
 }
 
-/** proc(5), /proc/pid/stat; null if the process has ended meanwhile. */
+/** Parses /proc/pid/stat (see proc(5)). Returns null if the process has exited. */
 function readFacts(name: string): ProcessFacts | null {
   const text = readAbout(name, 'stat');
   if (text === '') return null;
-  // The command, in parentheses, may hold spaces: counting begins behind it, with field 3.
+  // The parenthesized command name may contain spaces, so split after it, starting at field 3.
   const fields = text
     .slice(text.lastIndexOf(')') + 2)
     .split(' ')

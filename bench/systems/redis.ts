@@ -1,6 +1,6 @@
 /**
- * Redis, one master and two replicas, each of which fsyncs its append-only file before it goes on
- * (`appendfsync always`); a write is a SET and a WAIT for one replica, sent in one go.
+ * Runs Redis with one master and two replicas, all with `appendfsync always`. Each write is a pipelined SET
+ * and WAIT for one replica.
  */
 import { mkdirSync } from 'node:fs';
 import path from 'node:path';

@@ -1,16 +1,14 @@
-/**
- * A system under load: how it is started alone on this machine, the doors through which clients reach it,
- * and what a reply of it promises.
- */
+/** Interfaces of a system under test: how to start it locally, its client endpoints, and its guarantees. */
 import type { Connection } from '../wire/connection.js';
 import type { ProcessGroup } from './process-group.js';
 
+/** A client endpoint: one way of connecting to a system, such as a protocol and routing strategy. */
 export interface Door {
-  /** Short and unique among all systems: what `--against` takes and tables show. */
+  /** Short name shown in tables, unique across all systems. */
   name: string;
-  /** For a legend. */
+  /** Label for chart legends. */
   title: string;
-  /** The connection of the client with this number. */
+  /** Returns a connection for the client with the given index. */
   connect(client: number): Promise<Connection>;
 }
 
@@ -21,12 +19,12 @@ export interface RunningSystem {
 
 export interface System {
   name: string;
-  /** What has to be true of a write before it is acknowledged, and of a read, in one line each. */
+  /** One-line descriptions of the guarantees for acknowledged writes and for reads. */
   promise: { write: string; read: string };
-  /** Program that has to be installed, and the Debian package it comes in; null if it is our own. */
+  /** Required executable and its Debian package, or null for Kvorum itself. */
   needs: { program: string; debianPackage: string } | null;
-  /** The names of its doors, known before it runs. */
+  /** Endpoint names, available before the system starts. */
   doors: readonly string[];
-  /** Ports from `port` on, at most twenty, data below `folder`; resolves when it takes requests. */
+  /** Starts the system on up to 20 ports from `port`, with data in `folder`. Resolves when it is ready. */
   start(folder: string, port: number): Promise<RunningSystem>;
 }

@@ -1,6 +1,6 @@
 /**
- * `npm run bench -- watchers`: thousands watch a prefix and read nothing of what they are sent. The memory of
- * the workers has to stay bounded, and writes to go on.
+ * Stalled watcher benchmark (`npm run bench -- watchers`). Thousands of clients watch a prefix without
+ * reading their events. Checks that worker memory stays bounded and that writes keep succeeding.
  */
 import { connect } from 'node:net';
 import { Command } from 'commander';
@@ -23,7 +23,7 @@ const count = Number(options.watchers);
 const openedAtOnce = 100;
 const openingMs = 30_000;
 const reportMs = 5_000;
-/** Between two values that all are told of. */
+/** Pause between writes to the watched prefix. */
 const pauseMs = 100;
 const watch = '/v1/watch?prefix=told/&values=true';
 
@@ -51,7 +51,7 @@ function urlOf(place: number): URL {
   return url;
 }
 
-/** Resolves when its stream has begun: from then on nothing is read. */
+/** Opens a watch, and stops reading from the socket once the stream has started. */
 function openWatcher(place: number): Promise<void> {
   const url = urlOf(place);
   return new Promise((resolve, reject) => {
@@ -69,7 +69,7 @@ function openWatcher(place: number): Promise<void> {
   });
 }
 
-/** True if all that is promised holds. */
+/** Writes for the configured duration. Returns true if memory stayed within the limit and no write failed. */
 async function writeOn(): Promise<boolean> {
   const writes = new PacedWrites(urls);
   const telling = await HttpConnection.open(urlOf(0));

@@ -1,11 +1,11 @@
 /**
- * What a client of the load does, whatever the system: one operation at a time over one connection. Promises
- * are those of the system, so a PUT that resolves is durable there.
+ * System-independent interface of a benchmark client connection, with one operation in flight at a time. Each
+ * system's own guarantees apply, so a resolved `put` is durable by that system's definition.
  */
 export interface Connection {
-  /** Rejects if the system did not promise that the value is kept. */
+  /** Writes a value. Rejects if the system does not acknowledge it as durable. */
   put(key: string, value: Buffer): Promise<void>;
-  /** The newest value; null if the key is absent. */
+  /** Returns the latest value, or null if the key does not exist. */
   get(key: string): Promise<Buffer | null>;
   close(): void;
 }

@@ -1,10 +1,10 @@
 /**
- * Messages of etcd beyond a put and a get: transactions, pages, leases and watches.
+ * Protobuf codecs for etcd transactions, range listings, leases and watches.
  * Field numbers: etcd 3.4, etcdserver/etcdserverpb/rpc.proto.
  */
 import { bytesField, countFields, encodePut, findField, numberField } from './etcd-messages.js';
 
-/** TxnRequest: success = 2, in it request_put = 2. */
+/** Encodes a TxnRequest of puts: success = 2, containing request_put = 2. */
 export function encodePuts(keys: readonly string[], value: Buffer): Buffer {
   return Buffer.concat(keys.map((key) => bytesField(2, bytesField(2, encodePut(Buffer.from(key), value)))));
 }
@@ -44,12 +44,12 @@ export function encodeKeepAlive(lease: number): Buffer {
   return numberField(1, lease);
 }
 
-/** LeaseKeepAliveResponse: TTL = 3, left out where the lease has ended. */
+/** LeaseKeepAliveResponse: TTL = 3, omitted if the lease has expired. */
 export function isKeptAlive(message: Buffer): boolean {
   return findField(message, 3) !== null;
 }
 
-/** WatchRequest: create_request = 1, in it key = 1, range_end = 2; '' for one key. */
+/** WatchRequest: create_request = 1, containing key = 1, range_end = 2. An empty `end` watches one key. */
 export function encodeWatch(start: string, end: string): Buffer {
   const range = end === '' ? [] : [bytesField(2, Buffer.from(end))];
   return bytesField(1, Buffer.concat([bytesField(1, Buffer.from(start)), ...range]));

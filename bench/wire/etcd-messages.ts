@@ -1,6 +1,6 @@
 /**
- * The etcd messages of plain writes and reads, and the parts of others, in the wire format of Protocol
- * Buffers and nothing else: a generated codec would cost the load generator more than the request.
+ * Minimal protobuf codec for etcd puts and gets, plus field helpers for other messages. Handwritten because a
+ * generated codec would cost the load generator more than the request itself.
  * Field numbers: etcd 3.4, etcdserver/etcdserverpb/rpc.proto and mvcc/mvccpb/kv.proto.
  */
 const lengthDelimited = 2;
@@ -21,7 +21,7 @@ export function encodeRange(key: Buffer): Buffer {
   return message;
 }
 
-/** PutResponse: header = 1, in it revision = 3. Throws on a reply that carries no revision. */
+/** PutResponse: header = 1, containing revision = 3. Throws if the response has no revision. */
 export function decodePutRevision(message: Buffer): number {
   const header = findField(message, 1);
   const revision = header instanceof Buffer ? findField(header, 3) : null;
@@ -29,7 +29,7 @@ export function decodePutRevision(message: Buffer): number {
   return revision;
 }
 
-/** RangeResponse: kvs = 2, in it value = 5; null if no key was found. */
+/** RangeResponse: kvs = 2, containing value = 5. Returns null if no key was found. */
 export function decodeRangeValue(message: Buffer): Buffer | null {
   const found = findField(message, 2);
   if (!(found instanceof Buffer)) return null;
@@ -41,7 +41,7 @@ function fieldSize(bytes: Buffer): number {
   return 1 + varintSize(bytes.length) + bytes.length;
 }
 
-/** A field whose value is a number; proto3 leaves out those that are 0. */
+/** Encodes a varint field. */
 export function numberField(field: number, value: number): Buffer {
   const message = Buffer.allocUnsafe(1 + varintSize(value));
   writeVarint(message, message.writeUInt8((field << 3) | varint, 0), value);
@@ -72,7 +72,10 @@ function writeVarint(into: Buffer, at: number, value: number): number {
   return into.writeUInt8(rest, offset);
 }
 
-/** The first field of that number; numbers beyond 2^53 lose precision, and none that is looked for does. */
+/**
+ * Returns the first field with number `wanted`, or null. Varints above 2^53 lose precision, but none of the
+ * fields used here is that large.
+ */
 export function findField(message: Buffer, wanted: number): Buffer | number | null {
   for (const [field, value] of fieldsIn(message)) if (field === wanted) return value;
   return null;

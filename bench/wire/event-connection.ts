@@ -1,4 +1,4 @@
-/** A stream of server-sent events, of which nothing is kept but how many changes it told. */
+/** Minimal server-sent events client that only counts the put events of a watch stream. */
 import { connect } from 'node:net';
 import type { Socket } from 'node:net';
 import { receiveBytes } from '../../platform/socket-bytes.js';
@@ -18,7 +18,7 @@ export class EventConnection {
     receiveBytes(socket, (bytes) => this.take(bytes.toString('latin1')));
   }
 
-  /** Resolves when every later change would be told. */
+  /** Opens a watch stream. Resolves on the `live` event, after which every change is delivered. */
   static open(url: URL, target: string, told: (events: number) => void): Promise<EventConnection> {
     return new Promise((resolve, reject) => {
       const socket = connect(Number(url.port), url.hostname);
@@ -43,7 +43,7 @@ export class EventConnection {
       this.opened();
     }
     const changes = this.unread.split(isChange).length - 1;
-    // The next mark may have arrived in part; one that was counted is longer than this.
+    // Keep a possible partial marker. The tail is too short to contain one that was already counted.
     this.unread = this.unread.slice(1 - isChange.length);
     if (changes > 0) this.told(changes);
   }

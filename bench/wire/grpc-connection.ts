@@ -1,9 +1,9 @@
 /**
- * gRPC calls and streams over one HTTP/2 connection, framed by hand (RFC 9113): the load generator shares the
- * machine with what it measures, and Node's own HTTP/2 client costs several times as much per call.
+ * Minimal gRPC client with handwritten HTTP/2 framing (RFC 9113). The load generator shares the host with the
+ * system under test, and the Node.js HTTP/2 client uses several times as much CPU per call.
  *
- * What the server says in header blocks is not decoded: a unary gRPC call that fails carries no message
- * ("Trailers-Only"), so a complete message followed by the end of the stream is success.
+ * Response headers are not decoded. A failed unary call carries no message ("Trailers-Only"), so a complete
+ * message followed by the end of the stream indicates success.
  */
 import { connect } from 'node:net';
 import type { Socket } from 'node:net';
@@ -12,31 +12,31 @@ import { receiveBytes } from '../../platform/socket-bytes.js';
 const frameType = { data: 0, headers: 1, reset: 3, settings: 4, ping: 6, goAway: 7, windowUpdate: 8 };
 const flags = { acknowledge: 1, endStream: 1, endHeaders: 4, padded: 8 };
 const windowDefault = 65_535;
-/** What every receiver takes (SETTINGS_MAX_FRAME_SIZE). */
+/** Frame size that every receiver must accept (the initial SETTINGS_MAX_FRAME_SIZE). */
 const frameBytesMax = 16_384;
 const windowMax = 2 ** 31 - 1;
-/** The connection's window is topped up each time this much has arrived. */
+/** Number of received bytes after which the connection's flow-control window is replenished. */
 const topUpBytes = 2 ** 24;
 
 interface Call {
-  /** Each message, once it is whole. */
+  /** Called with each complete message. */
   take: (message: Buffer) => void;
-  /** Once; null: in good order. */
+  /** Called once when the call finishes, with null on success. */
   end: (error: Error | null) => void;
-  /** Of messages that are not whole yet. */
+  /** Buffered fragments of an incomplete message. */
   pieces: Buffer[];
   receivedBytes: number;
   wantedBytes: number;
-  /** What the server still takes on this stream. */
+  /** Remaining send window of this stream, in bytes. */
   window: number;
 }
 
-/** A call in which both sides say as much as they like. */
+/** The sending side of a bidirectional streaming call. */
 export interface GrpcStream {
   send(message: Buffer): void;
 }
 
-/** Of a message: whether it is compressed, and its length. */
+/** Size of the gRPC message prefix: a compression flag and the length. */
 const prefixBytes = 5;
 
 const nothing = Buffer.alloc(0);
@@ -46,7 +46,7 @@ export class GrpcConnection {
   private unread: Buffer = nothing;
   private unsent: Buffer[] = [];
   private nextStream = 1;
-  /** What the server still takes on this connection and on each new stream. */
+  /** Remaining send window of the connection, and the initial send window of each new stream. */
   private sendWindow = windowDefault;
   private streamWindow = windowDefault;
   private waitingForWindow: { frames: Buffer; dataBytes: number }[] = [];
@@ -79,11 +79,11 @@ export class GrpcConnection {
     });
   }
 
-  /** `path`: /package.Service/Method. Resolves with the reply's message. */
+  /** Makes a unary call to `path` (`/package.Service/Method`) and resolves with the response message. */
   call(path: string, message: Buffer): Promise<Buffer> {
     return new Promise((resolve, reject) => {
       const dataBytes = prefixBytes + message.length;
-      // Nothing here sends a message in parts.
+      // Waiting for stream window updates is not implemented, so the message must fit the initial window.
       if (dataBytes > this.streamWindow) throw new Error(`a message of ${message.length} bytes is too large`);
       let reply: Buffer | null = null;
       const end = (error: Error | null) => {
@@ -97,7 +97,7 @@ export class GrpcConnection {
     });
   }
 
-  /** Until the connection is closed. `end` is told once, if it ends before. */
+  /** Opens a bidirectional stream that lasts until `close`. Calls `end` once if it terminates earlier. */
   stream(path: string, take: Call['take'], end: Call['end']): GrpcStream {
     const { stream, head, call } = this.begin(path, take, end);
     this.send(head);
@@ -133,8 +133,8 @@ export class GrpcConnection {
   }
 
   /**
-   * RFC 7541. The first block of the connection puts three fields into the dynamic table, all later ones
-   * refer to them: the last that was put in has index 62.
+   * Encodes request headers with HPACK (RFC 7541). The connection's first block adds three fields to the
+   * dynamic table, and later blocks reference them. The most recently added field has index 62.
    */
   private headerBlock(path: string, first: boolean): Buffer {
     const post = Buffer.of(0x83, 0x86); // :method POST, :scheme http
@@ -156,7 +156,7 @@ export class GrpcConnection {
     }
   }
 
-  /** What is said within one turn of the event loop leaves in one write. */
+  /** Queues frames and coalesces those of the same tick into one socket write. */
   private send(frames: Buffer): void {
     this.unsent.push(frames);
     if (this.unsent.length > 1) return;
@@ -177,7 +177,7 @@ export class GrpcConnection {
       this.takeFrame(bytes.readUInt8(at + 3), bytes.readUInt8(at + 4), stream, bytes.subarray(at + 9, end));
       at = end;
     }
-    // What was received is overwritten by what comes next, on whichever connection.
+    // Copy the remainder, because the receive buffer is reused across all connections.
     this.unread = at === bytes.length ? nothing : Buffer.from(bytes.subarray(at));
   }
 
@@ -235,7 +235,7 @@ export class GrpcConnection {
   }
 }
 
-/** What is whole of what has arrived; the rest waits for more. */
+/** Delivers the complete messages of a call and keeps the remainder buffered. */
 function takeMessages(call: Call): void {
   const [first] = call.pieces;
   let rest = call.pieces.length === 1 && first !== undefined ? first : Buffer.concat(call.pieces);
@@ -252,7 +252,9 @@ function takeMessages(call: Call): void {
   call.wantedBytes = wanted;
 }
 
-/** The message, prefixed as gRPC wants it: not compressed, length. `last`: flags of the last frame. */
+/**
+ * Builds the DATA frames of an uncompressed, length-prefixed message. `last` holds the final frame's flags.
+ */
 function dataFrames(stream: number, message: Buffer, last: number): Buffer[] {
   const data = Buffer.allocUnsafe(prefixBytes + message.length);
   message.copy(data, data.writeUInt32BE(message.length, data.writeUInt8(0, 0)));
@@ -265,7 +267,7 @@ function dataFrames(stream: number, message: Buffer, last: number): Buffer[] {
   return frames;
 }
 
-/** A string literal without Huffman coding, shorter than 127 bytes. */
+/** Encodes an HPACK string literal without Huffman coding. `value` must be shorter than 127 bytes. */
 function text(value: string): Buffer {
   return Buffer.concat([Buffer.of(value.length), Buffer.from(value, 'latin1')]);
 }

@@ -1,6 +1,6 @@
 /**
- * One keep-alive connection that has one request under way: as little code as an HTTP client can do with, so
- * that the load generator does not become what is measured.
+ * Minimal HTTP/1.1 client with one keep-alive connection and one request in flight, so that the load
+ * generator does not become the bottleneck.
  */
 import { connect } from 'node:net';
 import type { Socket } from 'node:net';
@@ -12,11 +12,11 @@ export interface HttpReply {
   body: Buffer;
 }
 
-/** Of a client that is asked who it is. */
+/** TLS and authentication settings of a client. */
 export interface Credentials {
-  /** Whom it believes. */
+  /** Trusted CA certificate, in PEM format. */
   ca: string;
-  /** Sent with every request, each with its line end. */
+  /** Header lines sent with every request, each terminated by CRLF. */
   fields: string;
 }
 
@@ -38,7 +38,7 @@ export class HttpConnection {
     socket.on('close', () => this.fail(new Error('connection closed')));
   }
 
-  /** By TLS if there are `credentials`. */
+  /** Opens a connection, using TLS if `credentials` are given. */
   static open(url: URL, credentials: Credentials | null = null): Promise<HttpConnection> {
     return new Promise((resolve, reject) => {
       const address = { port: Number(url.port), host: url.hostname };
@@ -50,7 +50,7 @@ export class HttpConnection {
     });
   }
 
-  /** `fields`: further header fields, each with its line end. */
+  /** Sends a request. `fields` contains additional header lines, each terminated by CRLF. */
   request(method: string, path: string, body: Buffer | null = null, fields = ''): Promise<HttpReply> {
     return new Promise((resolve, reject) => {
       this.waiting = { resolve, reject };
@@ -67,7 +67,7 @@ export class HttpConnection {
     });
   }
 
-  /** The server may end it while nothing is under way. */
+  /** Whether the connection is usable. The server may close it while it is idle. */
   get isOpen(): boolean {
     return !this.socket.destroyed && this.socket.writable;
   }
@@ -78,7 +78,7 @@ export class HttpConnection {
   }
 
   private take(chunk: Buffer): void {
-    // The chunk is overwritten by the next one, of whichever connection.
+    // `chunk` is a receive buffer shared by all connections, so any retained bytes must be copied.
     const bytes = this.received.length === 0 ? chunk : Buffer.concat([this.received, chunk]);
     const found = parseReply(bytes);
     if (found === null) {
@@ -112,7 +112,7 @@ function parseReply(bytes: Buffer): (WholeBody & { status: number }) | null {
 
 interface WholeBody {
   body: Buffer;
-  /** Where the next reply begins. */
+  /** Offset at which the next response starts. */
   end: number;
 }
 
@@ -121,7 +121,7 @@ function parseSized(bytes: Buffer, from: number, length: number): WholeBody | nu
   return bytes.length < end ? null : { body: bytes.subarray(from, end), end };
 }
 
-/** RFC 9112, section 7.1, without trailers; null while the last chunk is missing. */
+/** Decodes a chunked body without trailers (RFC 9112, section 7.1). Returns null if it is incomplete. */
 export function parseChunks(bytes: Buffer, from: number): WholeBody | null {
   const pieces: Buffer[] = [];
   for (let at = from; ;) {

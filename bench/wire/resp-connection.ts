@@ -1,7 +1,4 @@
-/**
- * Redis commands over one connection, several in one write (the Redis serialization protocol, RESP2). One
- * batch is under way at a time.
- */
+/** Minimal pipelining Redis client (RESP2), with one batch of commands in flight at a time. */
 import { connect } from 'node:net';
 import type { Socket } from 'node:net';
 import { receiveBytes } from '../../platform/socket-bytes.js';
@@ -23,7 +20,7 @@ export class RespConnection {
 
   private constructor(private readonly socket: Socket) {
     socket.setNoDelay(true);
-    // What was received is overwritten by what comes next, on whichever connection.
+    // Copy the bytes, because the receive buffer is reused across all connections.
     receiveBytes(socket, (bytes) => this.take(Buffer.from(bytes)));
     socket.on('error', (error) => this.fail(error));
     socket.on('close', () => this.fail(new Error('connection closed')));
@@ -38,7 +35,7 @@ export class RespConnection {
     });
   }
 
-  /** Rejects with the first error among the replies. */
+  /** Sends `commands` encoded commands and resolves with their replies. Rejects on the first error reply. */
   send(encoded: Buffer, commands: number): Promise<RespReply[]> {
     return new Promise((resolve, reject) => {
       this.batch = { replies: [], expected: commands, resolve, reject };
@@ -90,7 +87,7 @@ export function encodeCommand(parts: readonly (string | Buffer)[]): Buffer {
   return Buffer.concat(pieces);
 }
 
-/** The first reply in these bytes and its length; null while it is incomplete. */
+/** Parses the first reply and returns it with its length in bytes, or null if it is incomplete. */
 export function parseReply(bytes: Buffer): { reply: RespReply | Error; bytes: number } | null {
   const lineEnd = bytes.indexOf(endOfLine);
   if (lineEnd < 0) return null;

@@ -1,14 +1,15 @@
 /**
- * The place that the page shows follows its address: by a link, by Back, by what somebody types there. Where
- * that would drop what is written, and they want to keep it, the address goes back to what is shown.
+ * Hash-based routing for the data browser. The route follows links, history navigation and manual URL edits.
+ * If the user declines to discard unsaved changes, the navigation is reverted.
  */
 import { signal } from '@preact/signals';
 import { placeIn } from './place.js';
 import type { Place } from './place.js';
 
+/** The current route. */
 export const place = signal(placeIn(location.hash));
 
-/** Of the entry that is shown, in the browser's history: each has the number after that of the one before. */
+/** Index of the displayed browser history entry. Entries are numbered consecutively. */
 let shownEntry = numberOfEntry() ?? 0;
 
 function numberOfEntry(): number | null {
@@ -16,13 +17,13 @@ function numberOfEntry(): number | null {
   return state?.entry ?? null;
 }
 
-/** `mayShow`: whether the page may leave what it shows for this. */
+/** Starts tracking URL changes. `mayShow` returns false to cancel a navigation. */
 export function followBrowser(mayShow: (next: Place) => boolean): void {
   history.replaceState({ entry: shownEntry }, '');
   window.addEventListener('hashchange', () => {
     const next = placeIn(location.hash);
     const entry = numberOfEntry();
-    // It has gone back to what is shown.
+    // This event results from reverting a canceled navigation.
     if (entry === shownEntry) return;
     if (!mayShow(next)) {
       history.go(entry === null ? -1 : shownEntry - entry);
@@ -34,7 +35,7 @@ export function followBrowser(mayShow: (next: Place) => boolean): void {
   });
 }
 
-/** For what is no place to come back to. */
+/** Navigates without adding a history entry. */
 export function replaceAddress(address: string): void {
   history.replaceState({ entry: shownEntry }, '', address);
   place.value = placeIn(address);

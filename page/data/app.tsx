@@ -1,4 +1,7 @@
-/** The page as a whole: who looks, the keys on the left, and one of them on the right. */
+/**
+ * Root component of the data browser: the current identity, the key list on the left, and the selected key on
+ * the right.
+ */
 import { LiveMark, TopLine } from '../parts/page-frame.js';
 import { isCreating, liveState, openKey } from './browser.js';
 import { FolderView } from './folder-view.js';
@@ -34,7 +37,7 @@ export function App() {
   );
 }
 
-/** The address says which key is shown, so it must stay as it is. */
+/** Moves focus without following the link, because the URL fragment holds the route. */
 function skipToKeys(event: Event): void {
   event.preventDefault();
   document.getElementById('prefix')?.focus();
@@ -75,7 +78,7 @@ function Unanswered() {
 
 function Panes() {
   const isKnown = identity.value !== null;
-  // What is written when a token ends is there again after the next one.
+  // If the token expires during an edit, keep the panes mounted so that the draft survives signing in again.
   if (!isKnown && !isWritten.value) return null;
   const open = openKey.value;
   const hasKey = isCreating.value || open !== null;

@@ -1,4 +1,4 @@
-/** What the page shows follows its address, who looks, and what changes in the store. */
+/** State of the data browser. Keeps the view in sync with the route, the user's identity and watch events. */
 import { computed, effect, signal } from '@preact/signals';
 import { followBrowser, place, replaceAddress } from './address.js';
 import { FolderList } from './folder-list.js';
@@ -12,10 +12,10 @@ import { identity, rules } from './session.js';
 import { isWritten, mayDrop } from './written.js';
 
 export const folders = new FolderList();
-/** Null where none is chosen. */
+/** The selected key, or null if there is none. */
 export const openKey = signal<OpenKey | null>(null);
 export const liveState = signal<LiveState>('connecting');
-/** The form for a new key is shown instead. */
+/** Whether the new-key form is shown in place of the selected key. */
 export const isCreating = signal(false);
 
 const listed = computed(() => place.value.prefix);
@@ -41,7 +41,7 @@ function showFolder(): void {
 function showKey(): void {
   const isKnown = identity.value !== null;
   const key = isKnown ? chosenKey.value : null;
-  // A token has ended while they wrote: with another one they go on.
+  // The token expired during an edit. Keep the draft so that the user can continue with a new token.
   if (isWritten.peek() && (!isKnown || key === openKey.peek()?.key)) return;
   openKey.peek()?.close();
   const open = key === null ? null : new OpenKey(key);
@@ -60,13 +60,13 @@ function watchBoth(): void {
   );
 }
 
-/** What is written stays with its key, and in the form for a new one until a key is chosen. */
+/** Navigation guard. Asks for confirmation if navigating to `key` would discard unsaved changes. */
 function mayShow({ key }: Place): boolean {
   const stays = isCreating.peek() ? key === null : key === chosenKey.peek();
   return stays || mayDrop();
 }
 
-/** While somebody types how a key begins. Whoever writes a value keeps it meanwhile. */
+/** Filters the list as the user types a prefix. A key with unsaved changes stays open. */
 export function narrowTo(prefix: string): void {
   const isHeld = isWritten.peek() && !isCreating.peek();
   replaceAddress(addressOf({ prefix, key: isHeld ? chosenKey.peek() : null }));
@@ -85,7 +85,7 @@ export function followAddress(): void {
   effect(showKey);
   effect(watchBoth);
   effect(() => {
-    // Whoever goes somewhere else has changed their mind.
+    // Selecting a key closes the new-key form.
     if (place.value.key !== null) isCreating.value = false;
   });
   effect(() => {

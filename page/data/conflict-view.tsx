@@ -1,4 +1,4 @@
-/** Somebody was quicker: what is there now beside what this person wanted. Nothing was stored or lost yet. */
+/** Shows a write conflict: the current value next to the user's change. Nothing has been overwritten yet. */
 import type { ComponentChildren } from 'preact';
 import { useEffect, useRef } from 'preact/hooks';
 import { bytes as sizeText } from '../parts/words.js';
@@ -58,7 +58,7 @@ export function ConflictView({ open, conflict }: { open: OpenKey; conflict: Conf
 
 interface SideProps {
   title: string;
-  /** Null for no key at all. */
+  /** The value, or null if the key is deleted. */
   value: Uint8Array | null;
   children: ComponentChildren;
 }

@@ -1,4 +1,7 @@
-/** A form whose content is not lost by a slip: all that would drop it asks first, but for its own buttons. */
+/**
+ * Form that protects unsaved input. Any action that would discard it, other than the form's own buttons,
+ * requires confirmation.
+ */
 import { useEffect, useRef } from 'preact/hooks';
 import type { ComponentChildren } from 'preact';
 import { forgetWritten, mayDrop, noteWritten } from './written.js';

@@ -1,4 +1,6 @@
-/** Another value for the key: written, or from a file. What was loaded is what the store compares with. */
+/**
+ * Form for replacing a key's value with typed text or a file. The write is conditional on the loaded version.
+ */
 import { useSignal } from '@preact/signals';
 import { DraftForm } from './draft-form.js';
 import type { OpenKey, Stored } from './open-key.js';
@@ -15,7 +17,7 @@ export function EditForm({ open }: { open: OpenKey }) {
     forgetWritten();
     open.isEditing.value = false;
     open.isOutdated.value = false;
-    // What came meanwhile was not shown.
+    // Reload, because updates were not displayed during the edit.
     void open.read();
   };
   const submit = async () => {
@@ -47,7 +49,9 @@ export function EditForm({ open }: { open: OpenKey }) {
   );
 }
 
-/** Null where a text field would change what it is given, so only a file can replace it. */
+/**
+ * Returns the value as editable text, or null if a textarea would alter it and only a file can replace it.
+ */
 function editableText(stored: Stored | null): string | null {
   if (stored === null) return '';
   const text = textOf(stored.bytes);

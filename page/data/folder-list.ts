@@ -1,4 +1,4 @@
-/** The keys and folders on the page that is shown, and what has become of them since. */
+/** Loads the displayed page of keys and folders, and tracks which keys have changed since it was opened. */
 import { signal } from '@preact/signals';
 import { listKeys } from '../../client/index.js';
 import { mayList, readableBelow } from './rights.js';
@@ -7,7 +7,7 @@ import { delimiter } from './place.js';
 import type { Place } from './place.js';
 import { client, handleError } from './session.js';
 
-/** A key, or with `prefix` all that begin so. */
+/** A list entry: either a key with its version, or a common `prefix` shown as a folder. */
 export interface Row {
   key?: string;
   prefix?: string;
@@ -18,21 +18,21 @@ export interface Folder {
   prefix: string;
   after: string;
   rows: readonly Row[];
-  /** The next page begins behind it; undefined if this is the last. */
+  /** Cursor for the next page, or undefined on the last page. */
   next: string | undefined;
-  /** These are all that may be read here, not all that there are. */
+  /** True if the user may not list this prefix, so `rows` contains only the readable keys and prefixes. */
   isPartial: boolean;
-  /** Keys that were put since the page was shown first. */
+  /** Keys written since this page was first displayed. */
   changed: ReadonlySet<string>;
 }
 
 export const rowsMax = 100;
 const pauseMs = 250;
-/** Looking takes at most a tenth of the time. */
+/** Refresh delay as a multiple of the last load time, which limits loading to about 10% of the time. */
 const pauseShare = 10;
 
 export class FolderList {
-  /** Null until the first is there. */
+  /** The loaded page, or null if none is available. */
   readonly folder = signal<Folder | null>(null);
   readonly failure = signal('');
   private abort = new AbortController();
@@ -59,13 +59,13 @@ export class FolderList {
     } catch (error) {
       if (ended.aborted) return;
       this.failure.value = handleError(error);
-      // Nothing that was true elsewhere is shown here.
+      // Do not keep showing the rows of a different page.
       if (!isSame) this.folder.value = null;
     }
     this.tookMs = performance.now() - startedAt;
   }
 
-  /** Something in it has changed: it is read anew, soon. */
+  /** Schedules a throttled reload. */
   refresh(): void {
     if (this.timer !== 0 || this.shown === null) return;
     this.timer = window.setTimeout(
@@ -101,7 +101,7 @@ export class FolderList {
   }
 }
 
-/** Keys that are new or have another version than before, and those that had already. */
+/** Returns the keys in `rows` that are new, have a new version, or were already marked as changed. */
 function changesOf({ rows: before, changed }: Folder, rows: readonly Row[]): Set<string> {
   const known = new Map(before.map(({ key, prefix, version }) => [key ?? prefix, version]));
   const isNew = ({ key = '', version }: Row) => known.get(key) !== version;

@@ -1,7 +1,4 @@
-/**
- * The keys of a folder, a page of them at a time, as links: so they open in other tabs, and Back goes
- * back.
- */
+/** Paginated list of the keys in a folder. Rows are links, so opening in a new tab and Back both work. */
 import { useEffect, useRef } from 'preact/hooks';
 import { Glyph } from '../parts/page-frame.js';
 import { place } from './address.js';
@@ -14,7 +11,7 @@ import { identity, rules } from './session.js';
 import { shortened } from './value-text.js';
 
 const typingMs = 200;
-/** Three lines of the list. */
+/** Maximum displayed name length, about three lines in the list. */
 const nameLengthMax = 96;
 
 export function FolderView() {
@@ -48,7 +45,7 @@ export function FolderView() {
   );
 }
 
-/** Somewhere: where, the form finds out. */
+/** Returns whether the user has read and write permission anywhere. The form checks the specific key. */
 function mayCreate(): boolean {
   const all = rules.value.flatMap(({ verbs }) => verbs);
   return identity.value !== null && all.includes('write') && all.includes('read');
@@ -71,7 +68,7 @@ function Crumbs({ prefix }: { prefix: string }) {
   );
 }
 
-/** Typing narrows the list; Enter opens the very key. */
+/** Search field. Typing filters the list by prefix, and Enter opens that exact key. */
 function PrefixField({ prefix }: { prefix: string }) {
   const field = useRef<HTMLInputElement>(null);
   const timer = useRef(0);
@@ -121,7 +118,7 @@ function Rows({ folder }: { folder: Folder }) {
   if (rows.length === 0) {
     return <p class="quiet empty">{isPartial ? 'You may read no keys here.' : 'No keys begin so.'}</p>;
   }
-  // The list is one stop for the Tab key, or a hundred would lie before the value.
+  // Make the list a single tab stop, so that reaching the value does not take 100 Tab presses.
   const stop = Math.max(0, rows.findIndex(isOpen));
   return (
     <ul class="rows" onKeyDown={moveFocus}>
@@ -181,7 +178,7 @@ function RowLink({ row, prefix, after, isChanged, isStop }: RowLinkProps) {
   );
 }
 
-/** By the arrows, from one link to the next. */
+/** Moves focus between rows with the arrow keys. */
 function moveFocus(event: KeyboardEvent): void {
   const step = event.key === 'ArrowDown' ? 1 : event.key === 'ArrowUp' ? -1 : 0;
   if (step === 0) return;
@@ -214,7 +211,7 @@ function Pages({ folder: { rows, prefix, after, next, isPartial } }: { folder: F
   );
 }
 
-/** They stand below the last row, and lead to the first. */
+/** Scrolls to the first row, because the pagination links are below the last one. */
 function toTop(): void {
   window.scrollTo(0, 0);
 }

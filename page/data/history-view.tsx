@@ -1,4 +1,4 @@
-/** What the key had before, as far as the store remembers, and the way back to it. */
+/** Shows the retained version history of a key and lets the user restore an earlier version. */
 import { useSignal } from '@preact/signals';
 import type { PastVersion } from '../../client/index.js';
 import { bytes } from '../parts/words.js';

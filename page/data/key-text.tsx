@@ -1,4 +1,4 @@
-/** A key as text in which nothing is hidden. */
+/** Renders a key with its invisible characters shown as code points. */
 import { keyParts } from './value-text.js';
 
 export function KeyText({ text }: { text: string }) {

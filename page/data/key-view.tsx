@@ -1,4 +1,4 @@
-/** One key: its value, where it lives, what it had before; and how to change it, if that is allowed. */
+/** Detail pane for one key: its value, placement and history, and the actions that the user is permitted. */
 import { useEffect, useRef } from 'preact/hooks';
 import { Fact } from '../parts/page-frame.js';
 import { bytes, duration, listed } from '../parts/words.js';
@@ -16,7 +16,7 @@ import { ValueView } from './value-view.js';
 export function KeyView({ open }: { open: OpenKey }) {
   const title = useRef<HTMLHeadingElement>(null);
   useEffect(() => {
-    // Where there is room for one of the two, the list is gone, and the focus with it.
+    // In the single-pane layout the list is hidden and has lost focus, so move focus here.
     if (document.querySelector('.keys')?.getClientRects().length === 0) title.current?.focus();
   }, []);
   const { prefix, after } = place.value;
@@ -59,7 +59,7 @@ function Content({ open }: { open: OpenKey }) {
   );
 }
 
-/** What a change has replaced is still at hand. */
+/** Offers to undo the last write by restoring the value that it replaced. */
 function Taken({ open }: { open: OpenKey }) {
   const taken = open.taken.value;
   if (taken === null) return null;
@@ -95,7 +95,7 @@ function Absent({ open }: { open: OpenKey }) {
   );
 }
 
-/** It ends when it would have. */
+/** Converts a deleted value to a draft that recreates it with the TTL remaining when it was last read. */
 function asNew(stored: Stored): Draft {
   const { bytes: value, type, endsIn } = stored;
   return { bytes: value, type, ttl: endsIn === null ? undefined : Math.ceil(endsIn) };

@@ -1,4 +1,4 @@
-/** The data browser: looks at keys and changes them, through the interface that every client uses. */
+/** Entry point of the data browser, a web UI that reads and edits keys through the public client API. */
 import { showPage } from '../parts/page-frame.js';
 import { App } from './app.js';
 import { followAddress } from './browser.js';

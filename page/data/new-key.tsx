@@ -1,4 +1,4 @@
-/** A key that is not there yet. If it is, nothing is overwritten. */
+/** Form for creating a key. Never overwrites an existing key. */
 import { useSignal } from '@preact/signals';
 import { useRef } from 'preact/hooks';
 import { place } from './address.js';

@@ -1,8 +1,8 @@
 /**
- * The key whose value is shown: reads it, changes it in the version that the person has seen and no other,
- * and remembers what a change took away.
+ * Model of the selected key. Loads its value, makes writes conditional on the version that the user has seen,
+ * and keeps the replaced value for undo.
  *
- *   loading -> shown | absent | failed          shown, absent --(somebody else has changed it)--> conflict
+ *   loading -> shown | absent | failed          shown, absent --(concurrent modification)--> conflict
  */
 import { signal } from '@preact/signals';
 import { bytes, ConflictError, explain, history, inspect, KvorumError } from '../../client/index.js';
@@ -13,22 +13,22 @@ export interface Stored {
   version: string;
   type: string;
   bytes: Uint8Array<ArrayBuffer>;
-  /** Seconds until the key ends by itself; null if it does not. */
+  /** Remaining TTL in seconds, or null if the key does not expire. */
   endsIn: number | null;
 }
 
-/** What somebody wants to store. */
+/** A value that the user wants to write. */
 export interface Draft {
   bytes: Uint8Array<ArrayBuffer>;
   type: string;
-  /** Seconds, for a new key. */
+  /** TTL for a new key, in seconds. */
   ttl?: number | undefined;
 }
 
 export interface Conflict {
-  /** What the person wanted; null if it was a deletion. */
+  /** The user's rejected write, or null for a deletion. */
   draft: Draft | null;
-  /** What is there now; null if nothing is. */
+  /** The current value, or null if the key does not exist. */
   current: Stored | null;
 }
 
@@ -36,7 +36,7 @@ export type KeyState = 'loading' | 'shown' | 'absent' | 'failed';
 
 const versionsMax = 20;
 const pauseMs = 250;
-/** Looking at a key that changes all the time takes at most a tenth of the time. */
+/** Refresh delay as a multiple of the last load time, which limits loading to about 10% of the time. */
 const pauseShare = 10;
 
 export class OpenKey {
@@ -44,16 +44,16 @@ export class OpenKey {
   readonly stored = signal<Stored | null>(null);
   readonly failure = signal('');
   readonly conflict = signal<Conflict | null>(null);
-  /** What a deletion or a change just took away, and so can be put back at once. */
+  /** The value that the user's last write or delete replaced, kept for undo. */
   readonly taken = signal<Stored | null>(null);
-  /** Null while nobody has asked. */
+  /** Version history, or null until the user requests it. */
   readonly versions = signal<readonly PastVersion[] | null>(null);
   readonly home = signal<Placement | null>(null);
   readonly isWriting = signal(false);
   readonly isEditing = signal(false);
-  /** Somebody is asked whether it shall be deleted. */
+  /** Whether the delete confirmation is shown. */
   readonly isAsking = signal(false);
-  /** The value was changed meanwhile. */
+  /** Whether the key has changed since the displayed value was loaded. */
   readonly isOutdated = signal(false);
   private readonly abort = new AbortController();
   private timer = 0;
@@ -66,7 +66,7 @@ export class OpenKey {
     this.abort.abort();
   }
 
-  /** Reads what is there now, and shows it unless somebody is deciding about what they have seen. */
+  /** Loads and displays the current value. While `isDeciding`, a newer version only sets `isOutdated`. */
   async read(): Promise<void> {
     const startedAt = performance.now();
     await this.tryTo(async () => {
@@ -81,7 +81,7 @@ export class OpenKey {
     });
   }
 
-  /** The store has told of a change. */
+  /** Schedules a throttled reload after a watch event. */
   changed(): void {
     if (this.isWriting.peek() || this.timer !== 0) return;
     this.timer = window.setTimeout(
@@ -93,13 +93,13 @@ export class OpenKey {
     );
   }
 
-  /** What they change is the version that they have seen, so that one has to stay. */
+  /** Whether a change is pending. It must apply to the version that the user saw, so that version is kept. */
   private get isDeciding(): boolean {
     const isHeld = this.isEditing.peek() || this.isAsking.peek() || this.isWriting.peek();
     return isHeld || this.conflict.peek() !== null;
   }
 
-  /** Nothing is said where that is not known. */
+  /** Loads the key's partition and replica placement. Client errors are ignored. */
   async readHome(): Promise<void> {
     try {
       this.home.value = await explain(client(), this.key, { signal: this.abort.signal });
@@ -117,15 +117,16 @@ export class OpenKey {
     });
   }
 
-  /** What the key had in an earlier version; null if nobody remembers. */
+  /** Returns the value of an earlier version, or null if it is no longer available. */
   async past(version: string): Promise<Stored | null> {
     const found = await this.tryTo(async () => this.valueOf(version));
     return found ?? null;
   }
 
   /**
-   * Only if the key still has the value that is shown, or none if none is. Answers whether it was stored;
-   * where it was not, there is a conflict or a failure.
+   * Writes `draft` if the key still has the displayed version, or is still absent.
+   *
+   * @returns Whether the write succeeded. If not, `conflict` or `failure` is set.
    */
   put(draft: Draft): Promise<boolean> {
     return this.change(draft, async () => {
@@ -146,13 +147,13 @@ export class OpenKey {
     });
   }
 
-  /** Of a conflict: what is there now stays. */
+  /** Resolves a conflict by keeping the current value. */
   acceptCurrent(): void {
     const found = this.conflict.peek();
     if (found !== null) this.adopt(found.current);
   }
 
-  /** What the person was shown last: in a conflict that is both values. */
+  /** Returns the stored value that the user saw last. During a conflict, that is `conflict.current`. */
   private seen(): Stored | null {
     const conflict = this.conflict.peek();
     return conflict === null ? this.stored.peek() : conflict.current;
@@ -197,7 +198,7 @@ export class OpenKey {
     return { version: entry.version, type, bytes: new Uint8Array(value), endsIn };
   }
 
-  /** Undefined if it failed, which is told. */
+  /** Runs `act`. On error, sets `failure` and returns undefined. */
   private async tryTo<Result>(act: () => Promise<Result>): Promise<Result | undefined> {
     try {
       const result = await act();

@@ -1,14 +1,11 @@
-/**
- * What the page shows, as its address says: so links lead to a key, and Back and a reload do what they
- * should.
- */
+/** Encodes the data browser's route in the URL fragment, so that deep links, Back and reload work. */
 
 export interface Place {
-  /** What all listed keys begin with. */
+  /** Prefix of the listed keys. */
   prefix: string;
-  /** The list goes on behind this row; '' for its beginning. */
+  /** Pagination cursor: the list starts after this row. Empty for the first page. */
   after: string;
-  /** The key whose value is shown; null for none. */
+  /** The selected key, or null if there is none. */
   key: string | null;
 }
 
@@ -19,6 +16,7 @@ export interface Crumb {
 
 export const delimiter = '/';
 
+/** Parses a URL fragment into a route. */
 export function placeIn(hash: string): Place {
   const fields = new URLSearchParams(hash.replace(/^#/, ''));
   const key = fields.get('key');
@@ -26,6 +24,7 @@ export function placeIn(hash: string): Place {
   return { prefix: fields.get('in') ?? folderOf(known ?? ''), after: fields.get('after') ?? '', key: known };
 }
 
+/** Formats a route as a URL fragment. */
 export function addressOf({ prefix, after = '', key = null }: Partial<Place> & { prefix: string }): string {
   const fields = new URLSearchParams();
   if (key !== null) fields.set('key', key);
@@ -34,12 +33,12 @@ export function addressOf({ prefix, after = '', key = null }: Partial<Place> & {
   return `#${fields.toString()}`;
 }
 
-/** All that stands before the last delimiter, and that too. */
+/** Returns `text` up to and including its last delimiter. */
 export function folderOf(text: string): string {
   return text.slice(0, text.lastIndexOf(delimiter) + 1);
 }
 
-/** The folders from the outermost one to the one that the prefix is in. */
+/** Returns the breadcrumbs from the root to the folder that contains `prefix`. */
 export function crumbsOf(prefix: string): Crumb[] {
   const crumbs: Crumb[] = [{ name: 'All keys', prefix: '' }];
   for (let end = prefix.indexOf(delimiter); end >= 0; end = prefix.indexOf(delimiter, end + 1)) {

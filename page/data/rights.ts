@@ -1,9 +1,9 @@
-/** What a person may do here, from the rules of `/v1/whoami`: so no button is there that would be refused. */
+/** Evaluates the access rules from `/v1/whoami`, so that the UI offers only permitted actions. */
 
 export type Verb = 'read' | 'write' | 'delete' | 'view';
 
 export interface Rule {
-  /** Each a key, or with `*` at its end all that begin so. */
+  /** Key patterns: an exact key, or a prefix followed by `*`. */
   keys: readonly string[];
   verbs: readonly Verb[];
 }
@@ -16,17 +16,19 @@ export function mayDo(rules: readonly Rule[], verb: Verb, key: string): boolean 
   return rules.some(({ keys, verbs }) => verbs.includes(verb) && keys.some((one) => isCovered(one, key)));
 }
 
-/** A change that names the version it is for tells whether that is still the newest. */
+/**
+ * Returns whether a conditional write is permitted. It also requires `read`, as it reveals version changes.
+ */
 export function mayChange(rules: readonly Rule[], verb: 'write' | 'delete', key: string): boolean {
   return mayDo(rules, verb, key) && mayDo(rules, 'read', key);
 }
 
-/** All keys that begin so. */
+/** Returns whether the user may read all keys with `prefix`. */
 export function mayList(rules: readonly Rule[], prefix: string): boolean {
   return readable(rules).some((one) => one.endsWith('*') && prefix.startsWith(one.slice(0, -1)));
 }
 
-/** What can be read below a prefix that cannot be listed: single keys, and with `*` all that begin so. */
+/** Returns the sorted readable key patterns under a prefix that the user may not list. */
 export function readableBelow(rules: readonly Rule[], prefix: string): string[] {
   return [...new Set(readable(rules).filter((one) => one.startsWith(prefix)))].sort();
 }

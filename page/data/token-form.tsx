@@ -1,4 +1,4 @@
-/** Where the store has rules: asks for a token. It stays in the memory of this page, and goes with it. */
+/** Sign-in form for clusters with access control. The token is kept only in the page's memory. */
 import { useRef } from 'preact/hooks';
 import { enter, tokenWanted } from './session.js';
 

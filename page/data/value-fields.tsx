@@ -1,4 +1,4 @@
-/** The fields for a value: a text, or a file instead of it, and the media type that is kept with it. */
+/** Form fields for a value: text or an uploaded file, and its media type. */
 import { useSignal } from '@preact/signals';
 import { useEffect } from 'preact/hooks';
 import { bytes as sizeText } from '../parts/words.js';
@@ -10,12 +10,12 @@ export interface FieldValues {
 }
 
 interface ValueFieldsProps {
-  /** Null where the value is no text. */
+  /** Initial text, or null if the value cannot be edited as text. */
   text: string | null;
-  /** Text fields know one kind only. */
+  /** Line ending to restore on save, because a textarea normalizes line endings to LF. */
   lineEnd: '\n' | '\r\n';
   type: string;
-  /** With null while there is nothing that could be stored. */
+  /** Called with the current input, or with null if there is no value to store. */
   changed: (values: FieldValues | null) => void;
 }
 

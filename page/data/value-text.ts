@@ -1,16 +1,16 @@
-/** Values as a person reads them: text, JSON with its lines broken, or bytes. Never markup. */
+/** Formats values for display as text, pretty-printed JSON or a hex dump. Never produces markup. */
 
 export type Form = 'text' | 'json' | 'hex';
 
 const hexColumns = 16;
-/** What would not be seen in a key, or would change how the rest of it looks. */
+/** Matches characters in a key that are invisible or affect how the rest is rendered. */
 const hidden = /^ +| +$|[\p{Cc}\p{Zl}\p{Zp}\u061c\u200b-\u200f\u202a-\u202e\u2060-\u206f\ufeff]/gu;
-/** Strings, empty lists and objects, signs, all else, and the space between them. */
+/** JSON tokenizer: strings, empty arrays and objects, punctuation, other literals, and whitespace. */
 const jsonParts = /"[^"\\]*(?:\\.[^"\\]*)*"|[{[]\s*[}\]]|[{}[\],:]|[^\s"{}[\],:]+|\s+/g;
-/** Larger documents are shown as they are stored. */
+/** Maximum length of a document that is pretty-printed. */
 const jsonLengthMax = 2 ** 20;
 
-/** Null if the bytes are no UTF-8. */
+/** Decodes UTF-8. Returns null if the bytes are not valid UTF-8. */
 export function textOf(bytes: Uint8Array): string | null {
   try {
     return new TextDecoder('utf-8', { fatal: true, ignoreBOM: true }).decode(bytes);
@@ -19,22 +19,22 @@ export function textOf(bytes: Uint8Array): string | null {
   }
 }
 
-/** The forms in which a value can be shown, the one that says most first. */
+/** Returns the display formats available for a value, the most informative first. */
 export function formsOf(text: string | null): Form[] {
   if (text === null) return ['hex'];
   if (isControl(text)) return ['hex', 'text'];
   return jsonText(text) === null ? ['text', 'hex'] : ['json', 'text', 'hex'];
 }
 
-/** A zero byte, or more control characters than text has. */
+/** Returns true if the text looks binary: it has a NUL, or over 10 control characters in the first 1,000. */
 function isControl(text: string): boolean {
   const controls = text.slice(0, 1_000).match(/[^\P{Cc}\t\n\r]/gu)?.length ?? 0;
   return text.includes('\0') || controls > 10;
 }
 
 /**
- * An object or a list with a line for each member. Only white space is changed: numbers keep all their digits
- * and names their order. Null if it is neither.
+ * Pretty-prints a JSON object or array. Changes only whitespace, which preserves number precision and
+ * property order. Returns null for any other or oversized input.
  */
 export function jsonText(text: string): string | null {
   if (!/^\s*[{[]/.test(text) || text.length > jsonLengthMax) return null;
@@ -62,13 +62,13 @@ export function jsonText(text: string): string | null {
   });
 }
 
-/** Text fields have one kind of line ends. Null for a text with several, which they would change. */
+/** Detects the line ending. Returns null for mixed line endings, which a textarea would alter. */
 export function lineEndOf(text: string): '\n' | '\r\n' | null {
   if (!text.includes('\r')) return '\n';
   return /\r(?!\n)|(?<!\r)\n/.test(text) ? null : '\r\n';
 }
 
-/** A line for each 16 bytes: where they stand, the bytes, and what is printable of them. */
+/** Formats a hex dump with 16 bytes per line: offset, hex bytes and printable characters. */
 export function hexText(bytes: Uint8Array, limit = bytes.length): string {
   const lines: string[] = [];
   for (let at = 0; at < Math.min(bytes.length, limit); at += hexColumns) {
@@ -81,7 +81,7 @@ export function hexText(bytes: Uint8Array, limit = bytes.length): string {
   return lines.join('\n');
 }
 
-/** A long name by its beginning and its end, which more often tells it from its neighbours. */
+/** Elides the middle of a long name. The end is kept because it often distinguishes similar keys. */
 export function shortened(name: string, lengthMax: number): string {
   const letters = Array.from(name);
   const half = Math.floor(lengthMax / 2);
@@ -91,11 +91,14 @@ export function shortened(name: string, lengthMax: number): string {
 
 export interface KeyPart {
   text: string;
-  /** It stands for a character that is hidden. */
+  /** Whether `text` is the code point notation of an invisible character. */
   isCode: boolean;
 }
 
-/** A key in parts, so that no two keys look the same: spaces at its ends and hidden characters are named. */
+/**
+ * Splits a key for display, replacing leading and trailing spaces and invisible characters with their code
+ * points, so that they can be seen.
+ */
 export function keyParts(key: string): KeyPart[] {
   const parts: KeyPart[] = [];
   let at = 0;

@@ -1,4 +1,6 @@
-/** A value as text, as JSON or as bytes; as much of it as a page can show without standing still. */
+/**
+ * Displays a value as text, JSON or hex. Large values are truncated by default to keep the page responsive.
+ */
 import { useSignal } from '@preact/signals';
 import { useMemo } from 'preact/hooks';
 import { bytes } from '../parts/words.js';
@@ -12,7 +14,7 @@ const hexBytesMax = 4_096;
 
 interface ValueViewProps {
   stored: Stored;
-  /** For the file that it is saved as. */
+  /** Basis of the file name for downloads. */
   name: string;
 }
 
@@ -76,7 +78,7 @@ function shownText(value: Uint8Array, text: string | null, form: Form, all: bool
   return { text: whole.slice(0, limit), isWhole: whole.length <= limit };
 }
 
-/** By a link that nobody sees: the token could not go along with a plain one. */
+/** Downloads the value through a blob URL, because a direct link could not carry the bearer token. */
 function save({ bytes: value }: Stored, name: string): void {
   const link = document.createElement('a');
   link.href = URL.createObjectURL(new Blob([value], { type: 'application/octet-stream' }));

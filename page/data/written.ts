@@ -1,10 +1,10 @@
 /**
- * What somebody has written and not saved. Nothing drops it before they were asked: no link, no button, not
- * the browser's Back, and not the end of the page.
+ * Tracks unsaved changes and asks for confirmation before a link, a button, Back or closing the page discards
+ * them.
  */
 import { signal } from '@preact/signals';
 
-/** Only one form is open at a time. */
+/** Whether there are unsaved changes. One flag suffices because only one form is open at a time. */
 export const isWritten = signal(false);
 
 export function noteWritten(): void {
@@ -13,20 +13,20 @@ export function noteWritten(): void {
   window.addEventListener('beforeunload', askBrowser);
 }
 
-/** It is saved, or given up. */
+/** Clears the flag after the changes are saved or discarded. */
 export function forgetWritten(): void {
   isWritten.value = false;
   window.removeEventListener('beforeunload', askBrowser);
 }
 
-/** Whether it may be dropped. Who has agreed is not asked again. */
+/** Returns whether unsaved changes may be discarded, prompting if there are any. Consent clears the flag. */
 export function mayDrop(): boolean {
   if (isWritten.peek() && !window.confirm('Give up what you have written?')) return false;
   forgetWritten();
   return true;
 }
 
-/** It asks in words of its own. */
+/** Triggers the browser's built-in confirmation dialog on `beforeunload`. */
 function askBrowser(event: Event): void {
   event.preventDefault();
 }

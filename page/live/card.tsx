@@ -1,8 +1,8 @@
-/** A part of the live page with its title, and a word on the whole of it. */
+/** A section of the status page, with a title and a short summary. */
 import type { ComponentChildren } from 'preact';
 
 export interface CardProps {
-  /** Its place in the grid. */
+  /** Element ID and CSS class, which determines the card's position in the grid. */
   name: string;
   title: string;
   note?: ComponentChildren;

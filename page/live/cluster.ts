@@ -1,6 +1,6 @@
 /**
- * What the page knows, in parts: one that has not changed is the same object as before, so only what has
- * changed is drawn anew. And what the person has picked, which several parts show at once.
+ * State of the status page: signals for the parts of the cluster snapshot, and the user's selection, which
+ * several components share. Unchanged parts keep their identity, so only changed parts are re-rendered.
  */
 import { batch, computed, signal } from '@preact/signals';
 import type { ClusterSnapshot } from '../../core/snapshot/cluster-snapshot.js';
@@ -11,7 +11,7 @@ import { placeOf } from './key-place.js';
 export const connection = new Connection();
 export const isKnown = computed(() => connection.snapshot.value !== null);
 
-/** For what is drawn only once something is known. */
+/** Returns a signal for one part of the snapshot. Reading it throws until the first snapshot arrives. */
 function partOf<Name extends keyof ClusterSnapshot>(name: Name) {
   return computed(() => {
     const { value: snapshot } = connection.snapshot;
@@ -31,10 +31,10 @@ export const at = partOf('at');
 const partitionTexts = partOf('partitions');
 export const partitions = computed(() => partitionTexts.value.map(parsePartition));
 
-/** What was typed; '' for nothing. */
+/** Key entered in the lookup field, or an empty string. */
 export const typedKey = signal('');
 const clickedPartition = signal<number | null>(null);
-/** Its name; null for none. */
+/** ID of the selected worker, or null. */
 export const pickedWorker = signal<string | null>(null);
 
 export const keyPlace = computed(() => placeOf(typedKey.value, partitions.value.length));
@@ -42,7 +42,7 @@ export const pickedPartition = computed(() =>
   keyPlace.value.type === 'found' ? keyPlace.value.partition : clickedPartition.value,
 );
 
-/** Whichever of the two was picked last is shown. */
+/** Selects a partition and clears the entered key. The most recent of the two selections is shown. */
 export function pickPartition(partition: number | null): void {
   pick('', partition);
 }
@@ -58,7 +58,7 @@ function pick(key: string, partition: number | null): void {
   });
 }
 
-/** Once more takes it back. */
+/** Toggles the selection of a worker. */
 export function pickWorker(id: string): void {
   pickedWorker.value = pickedWorker.value === id ? null : id;
 }

@@ -1,9 +1,9 @@
 /**
- * The stream from the controller. It comes back by itself after any interruption and continues where it was,
- * if the controller still knows; what is shown meanwhile is what was said last. While nobody sees the page
- * it is closed: the controller makes no snapshots for nobody.
+ * Event stream from the controller. Reconnects automatically and resumes from the last event if the
+ * controller still can. The last snapshot stays on display in the meantime. The stream is closed while the
+ * page is hidden, so that the controller does not generate unused snapshots.
  *
- *   connecting -> live -(broken, silent)-> lost -> live …        any -(hidden)-> paused -> connecting
+ *   connecting -> live -(error, timeout)-> lost -> live …        any -(hidden)-> paused -> connecting
  */
 import { signal } from '@preact/signals';
 import type { ClusterSnapshot } from '../../core/snapshot/cluster-snapshot.js';
@@ -15,15 +15,17 @@ export type LinkState = 'connecting' | 'live' | 'lost' | 'paused';
 const streamUrl = 'page/stream';
 const retryFirstMs = 1_000;
 const retryLastMs = 10_000;
-/** The controller says something every few seconds, or the connection is broken whatever it looks like. */
+/**
+ * Idle timeout. The controller sends an event every few seconds, so a longer gap means a broken connection.
+ */
 const silenceMs = 12_000;
 const clockMs = 1_000;
 
 export class Connection {
   readonly state = signal<LinkState>('connecting');
-  /** Null until the first has come. */
+  /** Latest snapshot, or null until the first arrives. */
   readonly snapshot = signal<ClusterSnapshot | null>(null);
-  /** How long the controller has been silent, while the connection is lost and it ever said anything. */
+  /** Time since the last event. Null unless the connection is lost and an event was ever received. */
   readonly silentMs = signal<number | null>(null);
   private source: EventSource | null = null;
   private lastId = '';

@@ -1,4 +1,4 @@
-/** The log of what happened, newest first. */
+/** Cluster event log, latest first. */
 import type { EventSnapshot } from '../../core/snapshot/cluster-snapshot.js';
 import { Glyph } from '../parts/page-frame.js';
 import { count, moment } from '../parts/words.js';

@@ -1,4 +1,4 @@
-/** The line at the top that says it all, and the banner for what a person has to know. */
+/** Status page header with the cluster summary, and a banner for conditions that need attention. */
 import { computed } from '@preact/signals';
 import type { ClusterHead, Condition } from '../../core/snapshot/cluster-snapshot.js';
 import { Fact, Glyph, LiveMark, TopLine } from '../parts/page-frame.js';
@@ -18,7 +18,7 @@ const glyphs: Record<Condition, string> = {
 };
 
 const isLost = computed(() => connection.state.value === 'lost');
-/** What was true when it was said may not be any more. */
+/** Label of the cluster condition. In the past tense while disconnected, because it may be stale. */
 const conditionText = computed(() => {
   if (!isKnown.value) return 'Connecting';
   const words = conditionWords[head.value.condition];
@@ -26,7 +26,7 @@ const conditionText = computed(() => {
 });
 export const titleText = computed(() => (isLost.value ? 'No connection' : conditionText.value));
 
-/** To a screen reader: when the condition changes, not each time that a number does. */
+/** Separate signal so that screen readers announce condition changes, not every numeric update. */
 const condition = computed(() => (isKnown.value ? head.value.condition : null));
 const announcement = computed(() =>
   condition.value === null ? '' : `${conditionWords[condition.value]}: ${head.peek().phase}`,
@@ -53,7 +53,7 @@ export function Head() {
 }
 
 function phaseText({ condition: name, phase, awaited }: ClusterHead): string {
-  // The banner says why.
+  // The banner shows the reason.
   if (name === 'stopped') return '';
   if (awaited === 'nothing') return phase;
   return phase === 'waiting' ? `waiting for ${awaited}` : `${phase}, waiting for ${awaited}`;

@@ -1,4 +1,6 @@
-/** "Where does this key live?": the answer in words, its partition on the ring, and the way to its value. */
+/**
+ * Key lookup form. Describes a key's placement, highlights its partition on the ring, and links to its value.
+ */
 import { keyPlace, partitions, pickedPartition, pickKey, typedKey, workers } from './cluster.js';
 import { describePartition } from './state-words.js';
 
@@ -41,7 +43,7 @@ function hashOf(key: string): string {
   return `#${new URLSearchParams({ key }).toString()}`;
 }
 
-/** The data browser leads here with a key. */
+/** Selects the key in the URL fragment, which links from the data browser provide. */
 export function followAddress(): void {
   const follow = () => {
     const key = new URLSearchParams(location.hash.slice(1)).get('key');

@@ -1,4 +1,4 @@
-/** Where a key lives, by the very rule that the workers follow. */
+/** Maps a key to its partition with the same hash function that the workers use. */
 import { partitionOf } from '../../core/ring/hash.js';
 
 export const keyBytesMax = 1_024;
@@ -6,7 +6,7 @@ export const keyBytesMax = 1_024;
 export type KeyPlace =
   | { type: 'none' }
   | { type: 'refused'; why: string }
-  /** `tag`: what stands in braces and alone decides; null if the whole key does. */
+  /** `tag` is the hash tag that determines the partition, or null if the entire key is hashed. */
   | { type: 'found'; partition: number; tag: string | null };
 
 export function placeOf(key: string, partitionCount: number): KeyPlace {

@@ -1,7 +1,7 @@
 /**
- * How long writes took to reach their quorum over the last minutes: the median and the slowest hundredth,
- * with failovers marked, how many writes there were, and how many requests failed. All that moves with time
- * has one slot of time as its unit to the right, which the browser stretches over the room that there is.
+ * Chart of recent write quorum latency (p50 and p99), with failover markers, write counts and failed
+ * requests. Time series use one time slot as their x unit, and the browser scales them to the available
+ * width.
  */
 import { computed } from '@preact/signals';
 import type { LatencySlot } from '../../core/snapshot/cluster-snapshot.js';
@@ -16,10 +16,10 @@ const bottom = 132;
 const strip = { top: 146, bottom: 172 };
 const minuteStep = 2;
 const marked = new Set(['Failover', 'WorkerLost', 'QuorumLost']);
-/** Figures are of the last slots that are over. */
+/** Number of most recent completed slots from which the summary figures are computed. */
 const figureSlots = 3;
 
-/** The slot of now, at the right end. */
+/** Index of the current time slot, at the right edge. */
 const current = computed(() => Math.floor(at.value / latency.value.slotMs));
 const first = computed(() => current.value + 1 - latency.value.slotsMax);
 const minutes = computed(() => Math.round((latency.value.slotMs * latency.value.slotsMax) / 60_000));
@@ -84,7 +84,7 @@ function Minutes() {
   );
 }
 
-/** Where failovers and losses were. */
+/** Draws markers for failovers, unreachable workers and quorum loss. */
 function Marks() {
   const { slotMs, slotsMax } = latency.value;
   return (
@@ -135,20 +135,20 @@ function Curves() {
   );
 }
 
-/** One slot alone is a dash as wide as it: a point could not be seen. */
+/** Returns the points of a curve. An isolated slot is drawn as a dash, because a point would be invisible. */
 function pointsOf(run: readonly LatencySlot[], valueOf: ValueOf): string[] {
   const shifts = run.length === 1 ? [0.1, 0.9] : [0.5];
   return run.flatMap((slot) => shifts.map((shift) => `${xOf(slot) + shift} ${levelOf(valueOf(slot))}`));
 }
 
-/** In the strip below, upright from one number of requests to another. */
+/** Returns the path of the vertical bars in the lower strip, each spanning two request counts. */
 function barsOf(slots: readonly LatencySlot[], most: number, from: ValueOf, to: ValueOf): string {
   const levelAt = (requests: number) => strip.bottom - ((strip.bottom - strip.top) * requests) / most;
   return slots
     .filter((slot) => to(slot) > from(slot))
     .map((slot) => {
       const low = levelAt(from(slot));
-      // One among thousands is seen too.
+      // Draw at least one pixel, so that a single request among thousands is visible.
       return `M${xOf(slot) + 0.5} ${low.toFixed(1)}V${Math.min(low - 1, levelAt(to(slot))).toFixed(1)}`;
     })
     .join('');
@@ -161,7 +161,7 @@ function xOf({ slot }: LatencySlot): number {
 interface Figure {
   name: string;
   value: string;
-  /** How its line is drawn, if it has one. */
+  /** Line style of the corresponding curve, if any. */
   stroke?: 'solid' | 'dashed';
 }
 

@@ -1,8 +1,8 @@
-/** The scales of the latency chart: time to the right, milliseconds upward by powers of ten. */
+/** Axis helpers for the latency chart, which plots time against milliseconds on a logarithmic scale. */
 import type { LatencySlot } from '../../core/snapshot/cluster-snapshot.js';
 
 export interface LatencyScale {
-  /** Powers of ten of milliseconds: -1 is 0.1 ms. */
+  /** Axis bounds as base-10 exponents of milliseconds: -1 is 0.1 ms. */
   low: number;
   high: number;
 }
@@ -10,7 +10,7 @@ export interface LatencyScale {
 const lowest = -2;
 const highest = 5;
 
-/** At least one power of ten, and all that there is. */
+/** Returns a scale of at least one decade that covers the data, clamped to `lowest` and `highest`. */
 export function latencyScale(slots: readonly LatencySlot[]): LatencyScale {
   const values = slots.flatMap(({ p50, p99 }) => [p50, p99]).filter((value) => value !== null && value > 0);
   if (values.length === 0) return { low: -1, high: 2 };
@@ -20,17 +20,17 @@ export function latencyScale(slots: readonly LatencySlot[]): LatencyScale {
   return { low: bottom, high: Math.max(bottom + 1, Math.min(high, highest)) };
 }
 
-/** From 0 at the bottom to 1 at the top. */
+/** Maps a latency to a vertical position from 0 (bottom) to 1 (top). */
 export function heightOf(ms: number, { low, high }: LatencyScale): number {
   return Math.min(1, Math.max(0, (Math.log10(Math.max(ms, 1e-9)) - low) / (high - low)));
 }
 
-/** What stands at a power of ten. */
+/** Returns the axis label for 10^`power` milliseconds. */
 export function tickLabel(power: number): string {
   return power >= 3 ? `${10 ** (power - 3)} s` : `${10 ** power} ms`;
 }
 
-/** Slots that follow one another without a gap, together. */
+/** Groups slots with latency data into consecutive runs. */
 export function stretches(slots: readonly LatencySlot[]): LatencySlot[][] {
   const found: LatencySlot[][] = [];
   let last: LatencySlot[] = [];

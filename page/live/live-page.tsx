@@ -1,4 +1,4 @@
-/** The live page as a whole, and what it says where an operator stands by. */
+/** Root component of the status page. On a standby operator, shows how to reach the active one instead. */
 import { head, isKnown } from './cluster.js';
 import { EventList } from './event-list.js';
 import { Head } from './head.js';

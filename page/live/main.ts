@@ -1,4 +1,4 @@
-/** The live page: takes snapshots of the cluster from the controller, and draws what has changed. */
+/** Entry point of the status page, which receives cluster snapshots from the controller and renders them. */
 import { effect } from '@preact/signals';
 import { options } from 'preact';
 import { showPage } from '../parts/page-frame.js';
@@ -7,11 +7,11 @@ import { titleText } from './head.js';
 import { followAddress } from './key-lookup.js';
 import { LivePage } from './live-page.js';
 
-// Several snapshots before the next frame are drawn as one.
+// Render at most once per animation frame.
 options.debounceRendering = (draw) => void requestAnimationFrame(draw);
 effect(() => {
   document.title = `${titleText.value} – Kvorum`;
-  // The style of all that is below depends on them.
+  // The stylesheet selects on these attributes.
   document.body.dataset.link = connection.state.value;
   document.body.dataset.condition = isKnown.value ? head.value.condition : 'connecting';
 });

@@ -1,15 +1,15 @@
 /**
- * Where things are on the dial: clockwise from just right of the top, where a gap has room for the names of
- * the lanes. Angles in turns: 0 at the top, 0.25 to the right.
+ * Geometry of the ring diagram. Segments run clockwise from a gap at the top that holds the lane labels.
+ * Angles are in turns: 0 is the top and 0.25 is the right.
  */
 
 export const center = 200;
-/** How much of the circle the gap at the top takes. */
+/** Size of the gap at the top, as a fraction of the circle. */
 export const gap = 0.03;
-/** More segments than this could not be told apart: several partitions share one. */
+/** Maximum number of distinguishable segments. Beyond it, several partitions share a segment. */
 export const segmentsMax = 512;
 
-/** What is drawn as one, in order. */
+/** Groups consecutive partitions into at most `segmentsMax` segments. */
 export function segmentsOf<Partition>(partitions: readonly Partition[]): Partition[][] {
   const each = Math.max(1, Math.ceil(partitions.length / segmentsMax));
   return Array.from({ length: Math.ceil(partitions.length / each) }, (_, index) =>
@@ -17,12 +17,14 @@ export function segmentsOf<Partition>(partitions: readonly Partition[]): Partiti
   );
 }
 
-/** Where segment `index` begins; that of `count` is where the last one ends. */
+/** Returns the start angle of segment `index`. An index of `count` gives the end of the last segment. */
 export function turnOf(index: number, count: number): number {
   return gap / 2 + (1 - gap) * (count === 0 ? 0 : index / count);
 }
 
-/** The segment at a point of the dial; null in the gap and where there is none. */
+/**
+ * Returns the index of the segment at a point, or null if the point is in the gap or there are no segments.
+ */
 export function segmentAt(x: number, y: number, count: number): number | null {
   const angle = Math.atan2(x - center, center - y) / (2 * Math.PI);
   const turn = angle < 0 ? angle + 1 : angle;
@@ -35,7 +37,7 @@ export function pointAt(turn: number, radius: number): [x: number, y: number] {
   return [round(center + radius * Math.sin(angle)), round(center - radius * Math.cos(angle))];
 }
 
-/** A line along the circle. */
+/** Returns the SVG path of a circular arc. */
 export function arc(from: number, to: number, radius: number): string {
   const [startX, startY] = pointAt(from, radius);
   const [endX, endY] = pointAt(to, radius);
@@ -43,7 +45,7 @@ export function arc(from: number, to: number, radius: number): string {
   return `M${startX} ${startY}A${radius} ${radius} 0 ${large} 1 ${endX} ${endY}`;
 }
 
-/** A piece of a ring, between two radii. */
+/** Returns the SVG path of an annular sector. */
 export function band(from: number, to: number, inner: number, outer: number): string {
   const large = to - from > 0.5 ? 1 : 0;
   const [a, b] = pointAt(from, outer);
@@ -58,11 +60,11 @@ export function band(from: number, to: number, inner: number, outer: number): st
 
 export interface Run {
   from: number;
-  /** The first one that does not belong to it. */
+  /** Exclusive end index. */
   to: number;
 }
 
-/** Neighbours for which `holds` is true, together. */
+/** Returns the runs of consecutive indexes for which `holds` is true. */
 export function runsOf(length: number, holds: (index: number) => boolean): Run[] {
   const runs: Run[] = [];
   let from = -1;
@@ -79,7 +81,7 @@ export function runsOf(length: number, holds: (index: number) => boolean): Run[]
 
 const pageStep = 16;
 
-/** Where a key of the keyboard leads from partition `now`; null for one that moves nothing. */
+/** Returns the partition that a key press selects, starting from `now`, or null for a non-navigation key. */
 export function nextPartition(key: string, now: number, last: number): number | null {
   const steps: Record<string, number> = {
     ArrowRight: now + 1,

@@ -1,4 +1,4 @@
-/** The ring as paths: the band of all partitions by state, and the lanes of the workers. */
+/** Builds the SVG paths of the ring diagram: the outer band of partition states, and the worker lanes. */
 import type { PartitionSnapshot, PartitionState } from '../../core/snapshot/cluster-snapshot.js';
 import { arc, band, runsOf, turnOf } from './ring-geometry.js';
 import { partitionStates } from './state-words.js';
@@ -9,7 +9,7 @@ const movingRadius = 195;
 const lanesOuter = 164;
 export const lanesInner = 90;
 const laneMax = 18;
-/** Inner and outer radius of the band by state: what is not well looks different, not only coloured. */
+/** Inner and outer band radius by state, so that unhealthy states differ in shape as well as color. */
 const shapes: Record<PartitionState, [inner: number, outer: number]> = {
   full: [bandInner, bandOuter],
   few: [bandInner, bandInner + 9],
@@ -24,16 +24,16 @@ type Segments = readonly (readonly PartitionSnapshot[])[];
 
 export const ground = band(turnOf(0, 1), turnOf(1, 1), bandInner, bandOuter);
 
-/** Of the partitions that share a segment. */
+/** Returns the most severe state among the partitions in a segment. */
 export function gravestState(segment: readonly PartitionSnapshot[]): PartitionState {
   const ranks = segment.map(({ state }) => partitionStates.indexOf(state));
   return partitionStates[Math.max(0, ...ranks)] ?? 'full';
 }
 
-/** All segments of that state. */
+/** Returns one path for all segments in state `wanted`. */
 export function bandPath(states: readonly PartitionState[], wanted: PartitionState): string {
   const { length } = states;
-  // Among hundreds one that is not well has to be found.
+  // With many segments, widen unhealthy ones so that they stand out.
   const space = length <= 128 ? 0.06 : wanted === 'full' ? 0.12 : -0.2;
   const [inner, outer] = shapes[wanted];
   return states
@@ -49,7 +49,7 @@ export function movingPath(segments: Segments): string {
   return arcsOf(segments, ({ moving }) => moving, movingRadius, 0.15);
 }
 
-/** Along the segments that have such a partition; `space` is left at both ends. */
+/** Returns arcs over the segments that contain a matching partition, inset by `space` at both ends. */
 export function arcsOf(
   segments: Segments,
   isSuch: (partition: PartitionSnapshot) => boolean,
@@ -62,7 +62,7 @@ export function arcsOf(
     .join('');
 }
 
-/** Where lane `place` of so many is, the first one outside. */
+/** Returns the radius and spacing of lane `place` out of `lanes`. Lane 0 is the outermost. */
 export function laneAt(place: number, lanes: number): { radius: number; pitch: number } {
   const pitch = Math.min(laneMax, (lanesOuter - lanesInner) / lanes);
   return { radius: lanesOuter - pitch * (place + 0.5), pitch };

@@ -1,7 +1,7 @@
 /**
- * The ring: outside a band of all partitions by state, told apart by shape as well as by colour; inside a
- * lane for each worker that shows what it leads (thick) and what it backs up (thin). By keyboard it is one
- * slider over the partitions.
+ * Ring diagram. The outer band shows partition states by shape and color. Inside, each worker has a lane that
+ * is thick where it is primary and thin where it is a follower. For keyboard users, the ring acts as a slider
+ * over the partitions.
  */
 import { computed } from '@preact/signals';
 import type { PartitionSnapshot, WorkerState } from '../../core/snapshot/cluster-snapshot.js';
@@ -22,11 +22,11 @@ import {
 } from './ring-paths.js';
 import { describePartition, partitionStates, partitionWords, shortName } from './state-words.js';
 
-/** More could not be told apart: then the one that is picked has a lane. */
+/** Maximum number of distinguishable lanes. With more workers, only the selected worker gets a lane. */
 const lanesMax = 12;
 const segments = computed(() => segmentsOf(partitions.value));
 const states = computed(() => segments.value.map(gravestState));
-/** Partitions in one segment. */
+/** Number of partitions per segment. */
 const each = computed(() => segments.value[0]?.length ?? 1);
 
 export function Ring() {
@@ -106,7 +106,7 @@ function Lanes() {
 interface LaneProps {
   id: string;
   state: WorkerState;
-  /** Its index, as partitions name it. */
+  /** Index by which partition snapshots refer to this worker. */
   worker: number;
   place: number;
   lanes: number;
@@ -138,7 +138,7 @@ function Lane({ id, state, worker, place, lanes }: LaneProps) {
   );
 }
 
-/** How many are in the gravest state that there is. */
+/** Center label: the number of partitions in the most severe current state. */
 function Middle() {
   const all = partitions.value;
   const worst = partitionStates.findLast((name) => all.some(({ state }) => state === name));
@@ -208,7 +208,7 @@ function clicked(event: MouseEvent): void {
   const segment = segmentAt(x, y, segments.value.length);
   const isMiddle = Math.hypot(x - center, y - center) < lanesInner - 10;
   if (segment === null || isMiddle) return pickPartition(null);
-  // Of several that share it the one that gave it its colour.
+  // Among the segment's partitions, select the one that determines its color.
   const gravest = segments.value[segment]?.findIndex(({ state }) => state === states.value[segment]) ?? 0;
   pickPartition(segment * each.value + gravest);
 }

@@ -1,4 +1,4 @@
-/** The cluster, its partitions, its workers and what is going on, in words. */
+/** Display text for the states of the cluster, partitions, workers and operations in progress. */
 import type {
   BackupSnapshot,
   Condition,
@@ -30,7 +30,7 @@ export const partitionWords: Record<PartitionState, string> = {
   new: 'being made',
 };
 
-/** In the order of their gravity, the gravest last. */
+/** Partition states in order of increasing severity. */
 export const partitionStates: readonly PartitionState[] = [
   'full',
   'few',
@@ -54,12 +54,16 @@ export function partitions(value: number): string {
   return value === 1 ? '1 partition' : `${count(value)} partitions`;
 }
 
-/** What stands before the number that a name ends in: `worker-12` is `12` where there is little room. */
+/**
+ * Abbreviates a worker ID to its trailing number (`worker-12` becomes `12`) or its first three characters.
+ */
 export function shortName(id: string): string {
   return /(\d+)$/.exec(id)?.[1] ?? id.slice(0, 3);
 }
 
-/** All that is known of a partition; `found` is undefined for one that there is not. */
+/**
+ * Describes a partition's state, replicas and epoch. `found` is undefined if the partition does not exist.
+ */
 export function describePartition(
   partition: number,
   found: PartitionSnapshot | undefined,
@@ -115,14 +119,14 @@ export function textOf({
   return `${count(done)} of ${count(many)} done${since}`;
 }
 
-/** How full its bar is, from 0 to 1. */
+/** Returns the progress of an operation, from 0 to 1. */
 export function shareOf({ kind, partitions: many, done, elapsedMs, remainingMs }: WorkSnapshot): number {
   if (kind !== 'absence') return many === 0 ? 0 : done / many;
   if (elapsedMs === null || remainingMs === null) return 0;
   return elapsedMs / Math.max(1, elapsedMs + remainingMs);
 }
 
-/** What would be left if all of this were gone. `now`: by the clock of the controller. */
+/** Describes the backup status and the age of the last successful backup. `now` is the controller's time. */
 export function backupText({ lastGoodMs, text }: BackupSnapshot, now: number): string {
   return lastGoodMs === 0 ? `${text}.` : `${duration(now - lastGoodMs)} old. ${text}.`;
 }

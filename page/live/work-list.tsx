@@ -1,4 +1,4 @@
-/** What is going on: what moves where, how far it has come, and how long it will take. */
+/** Lists operations in progress, such as failovers and replica moves, with progress and remaining time. */
 import type { ClusterHead } from '../../core/snapshot/cluster-snapshot.js';
 import { duration } from '../parts/words.js';
 import { Card } from './card.js';

@@ -1,4 +1,4 @@
-/** The workers, a row each: what they hold, how they lag, what room they have, and whether they can go. */
+/** Table of workers with their replica counts, lag, free disk space and restart safety. */
 import type { ComponentChildren } from 'preact';
 import type { WorkerSnapshot, WorkerState } from '../../core/snapshot/cluster-snapshot.js';
 import { restartText } from '../../core/snapshot/restart-text.js';
@@ -8,7 +8,7 @@ import { Card } from './card.js';
 import { ages, at, head, pickedWorker, pickWorker, workers } from './cluster.js';
 import { backupText, workerWords } from './state-words.js';
 
-/** Shapes beside the words: a disc that is full, hollow, crossed. */
+/** Icon path for each worker state. */
 const glyphs: Record<WorkerState, string> = {
   ready: 'M8 2a6 6 0 1 1 0 12a6 6 0 1 1 0-12Z',
   starting:
@@ -36,7 +36,7 @@ export function WorkerTable() {
   return (
     <Card name="workers" title="Workers" note={summaryOf(all)}>
       <div class="many">
-        {/* Where it is narrow its parts are laid out as no table, and have to say what they are. */}
+        {/* Explicit ARIA roles preserve table semantics when narrow screens use a non-table layout. */}
         <table role="table">
           <caption class="unseen">Workers; choose one to see its lane on the ring</caption>
           <thead role="rowgroup">
@@ -60,14 +60,14 @@ export function WorkerTable() {
   );
 }
 
-/** Where there are more than can be seen at once, those that are not well come first. */
+/** Lists workers that are not ready first if there are too many to see without scrolling. */
 function inOrder(all: readonly WorkerSnapshot[]): WorkerSnapshot[] {
   const isWell = ({ state }: WorkerSnapshot) => state === 'ready';
   if (all.length <= seenMax) return [...all];
   return [...all.filter((worker) => !isWell(worker)), ...all.filter(isWell)];
 }
 
-/** To what people ask before they touch anything. */
+/** Summarizes restart safety and backup status, which administrators check before maintenance. */
 function Answers() {
   const { backup } = head.value;
   const restart = restartText(workers.value.map(({ id, restart: found }) => ({ id, ...found })));
@@ -120,7 +120,7 @@ function Row({ worker, index }: { worker: WorkerSnapshot; index: number }) {
       </Cell>
       <Heard index={index} />
       <Cell name="restart" mark={restart.safe ? '' : 'kept'}>
-        {/* Who serves nobody can go at any time. */}
+        {/* A worker that is not serving can be restarted at any time. */}
         {['lost', 'starting', 'leaving'].includes(state) ? minus : restart.safe ? 'safe' : 'not now'}
       </Cell>
     </tr>
@@ -141,7 +141,7 @@ function Cell({ name, mark = '', children }: CellProps) {
   );
 }
 
-/** Changes more often than the rest of its row. */
+/** Heartbeat age cell. A separate component because it updates more often than the rest of the row. */
 function Heard({ index }: { index: number }) {
   const age = ages.value[index] ?? null;
   return (
@@ -151,7 +151,7 @@ function Heard({ index }: { index: number }) {
   );
 }
 
-/** A number above a bar that shows its share of the largest. */
+/** Displays a number above a bar scaled to the column's maximum. */
 function Bar({ value, most }: { value: number; most: number }) {
   return (
     <span class="bar" style={{ '--share': `${Math.round((100 * value) / most)}%` }}>

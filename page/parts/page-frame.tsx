@@ -1,8 +1,8 @@
-/** What both pages are made of: the line at the top with the way to the other page, and small parts. */
+/** Components shared by the status page and the data browser: the navigation header and small widgets. */
 import { render } from 'preact';
 import type { ComponentChildren, ComponentType } from 'preact';
 
-/** Into the document that both have. */
+/** Renders `Page` into the `#page` element of the shared HTML document. */
 export function showPage(Page: ComponentType): void {
   const root = document.getElementById('page');
   if (root === null) throw new Error('the document has no #page');
@@ -12,7 +12,7 @@ export function showPage(Page: ComponentType): void {
 
 export interface TopLineProps {
   here: 'cluster' | 'data';
-  /** Where the live page is; null if nobody knows. */
+  /** URL of the status page, or null if it is unknown. */
   cluster: string | null;
   data: string;
   children?: ComponentChildren;
@@ -38,12 +38,12 @@ export function TopLine({ here, cluster, data, children }: TopLineProps) {
 }
 
 export interface LiveMarkProps {
-  /** `busy`: looked at now and then. */
+  /** Connection state. `busy` means periodic polling instead of live updates. */
   state: 'connecting' | 'live' | 'busy' | 'lost' | 'paused';
   children: string;
 }
 
-/** Whether what the page shows is what there is. */
+/** Indicates whether the displayed data is up to date. */
 export function LiveMark({ state, children }: LiveMarkProps) {
   return (
     <p class="live" data-live={state}>
@@ -52,7 +52,7 @@ export function LiveMark({ state, children }: LiveMarkProps) {
   );
 }
 
-/** In a list of class `facts`. */
+/** A name and value pair in a `<dl class="facts">` list. */
 export function Fact({ name, children }: { name: string; children: ComponentChildren }) {
   return (
     <div>
@@ -62,7 +62,7 @@ export function Fact({ name, children }: { name: string; children: ComponentChil
   );
 }
 
-/** A drawing of 16 by 16 as large as a letter, beside words that say the same. */
+/** Decorative 16×16 icon at text size. Hidden from screen readers because adjacent text conveys the same. */
 export function Glyph({ path }: { path: string }) {
   return (
     <svg class="glyph" viewBox="0 0 16 16" aria-hidden="true">

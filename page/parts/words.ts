@@ -1,4 +1,4 @@
-/** Numbers in words, the same on both pages. */
+/** Formatting helpers shared by the status page and the data browser. */
 
 export const minus = '–';
 
@@ -6,14 +6,14 @@ export function count(value: number): string {
   return value.toLocaleString('en-US');
 }
 
-/** `0.85 ms`, `12 ms`, `1.2 s`: two or three digits. */
+/** Formats a latency with two or three digits: `0.85 ms`, `12 ms`, `1.2 s`. Null gives a dash. */
 export function latency(ms: number | null): string {
   if (ms === null) return minus;
   if (ms >= 1_000) return `${(ms / 1_000).toFixed(ms < 10_000 ? 1 : 0)} s`;
   return `${ms < 10 ? ms.toFixed(ms < 1 ? 2 : 1) : Math.round(ms)} ms`;
 }
 
-/** `0.4 s`, `12 s`, `3 min`, `2 h`. */
+/** Formats a duration: `0.4 s`, `12 s`, `3 min`, `2 h`. */
 export function duration(ms: number): string {
   const seconds = ms / 1_000;
   if (seconds < 10) return `${seconds.toFixed(1)} s`;
@@ -25,7 +25,7 @@ export function duration(ms: number): string {
 
 const halfDayMs = 12 * 3_600_000;
 
-/** `14:03:07`, and `Dec 17 14:03:07` half a day later: by the clock of whoever looks. */
+/** Formats a timestamp in the browser's time zone: `14:03:07`, or `Dec 17 14:03:07` if over 12 hours old. */
 export function moment(atMs: number, nowMs: number): string {
   const date = new Date(atMs);
   const time = date.toLocaleTimeString('en-US', { hourCycle: 'h23' });
@@ -35,7 +35,7 @@ export function moment(atMs: number, nowMs: number): string {
 
 const byteUnits = ['B', 'kB', 'MB', 'GB', 'TB', 'PB'] as const;
 
-/** Powers of 1,000, as disks are sold: `734 MB`, `1.2 TB`. */
+/** Formats a size in decimal (SI) units: `734 MB`, `1.2 TB`. */
 export function bytes(value: number): string {
   let scaled = value;
   let unit = 0;
@@ -47,7 +47,7 @@ export function bytes(value: number): string {
   return `${scaled.toFixed(digits)} ${byteUnits[unit] ?? ''}`;
 }
 
-/** `a, b and c`. */
+/** Formats a list as `a, b and c`. */
 export function listed(words: readonly string[]): string {
   if (words.length < 2) return words[0] ?? '';
   return `${words.slice(0, -1).join(', ')} and ${words.at(-1) ?? ''}`;

@@ -1,4 +1,4 @@
-// The headers of Node.js that a binding is compiled against.
+// Locates, and patches if necessary, the Node.js headers used to compile the native SQLite binding.
 import { cpSync, existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
@@ -6,7 +6,7 @@ import path from 'node:path';
 const wrapFile = path.join('include', 'node', 'node_object_wrap.h');
 const hookCall = /^ +(Add|Remove)CleanupHook\(\);\n/gm;
 
-/** Where the headers of this very Node.js are installed; undefined if they are not. */
+/** Returns the prefix under which the headers of the running Node.js version are installed, or undefined. */
 export function headersPrefix() {
   const prefix = path.resolve(path.dirname(process.execPath), '..');
   const file = path.join(prefix, 'include', 'node', 'node_version.h');
@@ -18,12 +18,12 @@ export function headersPrefix() {
 }
 
 /**
- * Runs `compile` with the folder whose headers it is to use, undefined for those that node-gyp fetches.
+ * Calls `compile` with the header prefix to use, or undefined to let node-gyp download the headers.
  *
- * Since 24.19 the headers let each wrapped object register with the environment, and unregister in a
- * destructor that the garbage collector also runs where there is no environment: the process would be
- * aborted. Objects of the SQLite binding need no such registration, so it is compiled without, against a copy
- * of the headers that lacks the two calls.
+ * Since Node.js 24.19, `ObjectWrap` registers a cleanup hook with the environment and removes it in its
+ * destructor. The garbage collector can run that destructor without an environment, which aborts the process.
+ * The SQLite binding does not need the hook, so it is compiled against a copy of the headers without those
+ * two calls.
  */
 export async function withSoundHeaders(prefix, compile) {
   const file = prefix === undefined ? undefined : path.join(prefix, wrapFile);

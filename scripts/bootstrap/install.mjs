@@ -1,4 +1,4 @@
-// Installs the packages of the lock file, and makes sure that the SQLite binding loads and is recent enough.
+// Installs the packages in the lock file, and verifies that the SQLite binding loads and is recent enough.
 import { spawnSync } from 'node:child_process';
 import { existsSync, readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
@@ -6,16 +6,16 @@ import path from 'node:path';
 import { headersPrefix, withSoundHeaders } from './headers.mjs';
 import { runQuietly } from './run-quietly.mjs';
 
-/** Older ones can corrupt a write-ahead log when it is reset. */
+/** Minimum SQLite version. Older versions can corrupt the WAL when it is reset. */
 const sqliteVersionMin = [3, 51, 3];
 
-/** Throws an Error whose message says what is missing and what to do. */
+/** Installs packages and rebuilds the SQLite binding as needed. Throws an error with remediation advice. */
 export async function installIfMissing(root) {
   if (!packagesAreCurrent(root)) await install(root);
   if (sqliteFault(root) !== undefined) await rebuildBinding(root);
 }
 
-/** Compares what the lock file asks for with the record that npm keeps of what it installed. */
+/** Compares the lock file with npm's record of installed packages. */
 function packagesAreCurrent(root) {
   const installed = readPackages(path.join(root, 'node_modules', '.package-lock.json'));
   const wanted = readPackages(path.join(root, 'package-lock.json'));
@@ -49,7 +49,7 @@ async function rebuildBinding(root) {
   }
 }
 
-/** Why the binding cannot be used; undefined if it can. */
+/** Returns the reason why the SQLite binding is unusable, or undefined if it works. */
 function sqliteFault(root) {
   try {
     const Database = createRequire(path.join(root, 'package.json'))('better-sqlite3');
@@ -68,10 +68,7 @@ function isAtLeast(version, minimum) {
   return index === -1 || version[index] > minimum[index];
 }
 
-/**
- * Runs npm so that node-gyp uses the headers that were installed with Node.js, where there are any, which
- * also spares a download.
- */
+/** Runs npm, pointing node-gyp at the locally installed Node.js headers if present to avoid a download. */
 function runNpm(root, title, npmArguments) {
   const chosen = process.env.npm_config_nodedir ?? headersPrefix();
   return withSoundHeaders(chosen, (prefix) => {
@@ -81,7 +78,7 @@ function runNpm(root, title, npmArguments) {
   });
 }
 
-/** What compiling needs and this machine lacks, in words for the person at the terminal. */
+/** Returns a message listing the missing build prerequisites, or an empty string if there are none. */
 function missingTools() {
   const works = (command) => spawnSync(command, ['--version'], { stdio: 'ignore' }).status === 0;
   const missing = [];

@@ -1,9 +1,9 @@
-// Runs a command behind a progress line: its output is shown only if it fails.
+// Runs a command with a progress indicator, and captures its output for display on failure.
 import { spawn } from 'node:child_process';
 
 const outputCharactersMax = 20_000;
 
-/** Resolves with `{ code, output }`; `output` is the end of what the command wrote to both streams. */
+/** Resolves with `{ code, output }`, where `output` is the tail of the combined stdout and stderr. */
 export function runQuietly(title, command, commandArguments, options = {}) {
   const startedAt = Date.now();
   const seconds = () => Math.round((Date.now() - startedAt) / 1000);

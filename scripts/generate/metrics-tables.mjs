@@ -1,4 +1,4 @@
-// The tables of metrics in docs/monitoring.md, from what the programs declare.
+// Generates the metrics tables in docs/monitoring.md from the metric declarations.
 import { workerDeclarations } from '../../dist/node/metrics/worker-metrics.js';
 import { controllerDeclarations } from '../../dist/operator/metrics/controller-metrics.js';
 import { processMetrics } from '../../dist/platform/metrics/process-metrics.js';
@@ -12,7 +12,7 @@ const tables = {
   both: [...shared],
 };
 
-/** `document` with each table in its place. */
+/** Returns `document` with all metrics tables regenerated. */
 export function withMetricsTables(document) {
   return Object.entries(tables).reduce(
     (text, [name, declarations]) => withTable(text, name, declarations),

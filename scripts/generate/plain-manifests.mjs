@@ -1,4 +1,5 @@
-// manifests/kvorum.yaml: what the chart makes with its defaults, for those who use kubectl alone.
+// Generates manifests/kvorum.yaml, the Helm chart rendered with default values, for installation with
+// kubectl.
 import { spawnSync } from 'node:child_process';
 import path from 'node:path';
 
@@ -8,7 +9,9 @@ const introduction = `# Kvorum without Helm: what the chart makes for a release 
 # The definition of KvorumCluster comes first; where it is new, apply the file a second time.
 `;
 
-/** The file's text; undefined where there is no Helm, which KVORUM_HELM names if it is not on the PATH. */
+/**
+ * Returns the manifest text, or undefined if Helm is not installed. `KVORUM_HELM` overrides the Helm path.
+ */
 export function plainManifests(root, definitions) {
   const chart = path.join(root, 'charts', 'kvorum');
   const helm = process.env.KVORUM_HELM || 'helm';
@@ -20,13 +23,13 @@ export function plainManifests(root, definitions) {
     .split(/^---$/m)
     .map((document) => document.trim())
     .filter((document) => /^kind:/m.test(document))
-    // Helm orders by kind, and which kind comes first has changed between its versions.
+    // Sort for stable output, because Helm's ordering of kinds differs between versions.
     .sort();
   const documents = [...definitions.map((text) => text.trim()), ...objects];
   return introduction + documents.map((document) => `---\n${withoutHelm(document)}\n`).join('');
 }
 
-/** These objects are not Helm's. */
+/** Removes Helm's labels, because these objects are not managed by Helm. */
 function withoutHelm(document) {
   return document
     .split('\n')

@@ -1,10 +1,10 @@
-// A tag that follows from what the image is built of: the same sources give the same tag, so that running
-// kind:up again changes nothing, and after an edit it is a rolling upgrade.
+// Derives the image tag from a hash of the build context. Rerunning kind:up is therefore a no-op if the
+// sources are unchanged, and a rolling upgrade otherwise.
 import { createHash } from 'node:crypto';
 import { readFileSync, readdirSync, statSync } from 'node:fs';
 import path from 'node:path';
 
-/** From the files that .dockerignore lets in (its lines that begin with '!'). */
+/** Returns a tag that hashes the Dockerfile and the files that .dockerignore includes (its `!` lines). */
 export function imageTag(root) {
   const hash = createHash('sha256');
   const included = readFileSync(path.join(root, '.dockerignore'), 'utf8')

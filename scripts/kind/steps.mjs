@@ -1,12 +1,13 @@
-// What kind:up and kind:down share: names, running a command behind a progress line, and finding what is
-// missing.
+// Helpers shared by the kind and release scripts: names, running commands, and checking prerequisites.
 import { spawnSync } from 'node:child_process';
 import { runQuietly } from '../bootstrap/run-quietly.mjs';
 
 export const clusterName = process.env.KIND_CLUSTER_NAME || 'kvorum';
 export const release = 'kv';
 
-/** Throws an Error with the end of the command's output. */
+/**
+ * Runs a command with a progress indicator and returns its output. On failure, throws with the output's tail.
+ */
 export async function step(title, command, commandArguments, environment = {}) {
   const { code, output } = await runQuietly(title, command, commandArguments, {
     env: { ...process.env, ...environment },
@@ -15,13 +16,13 @@ export async function step(title, command, commandArguments, environment = {}) {
   return output;
 }
 
-/** What the command writes; undefined if it fails. */
+/** Runs a command and returns its stdout, or undefined if it fails. */
 export function ask(command, commandArguments) {
   const { status, stdout } = spawnSync(command, commandArguments, { encoding: 'utf8' });
   return status === 0 ? stdout : undefined;
 }
 
-/** Throws an Error that names every program that is missing, with where to get it. */
+/** Throws an error that lists every missing executable and where to get it. */
 export function requirePrograms(programs) {
   const missing = Object.entries(programs).filter(
     ([name]) => spawnSync('sh', ['-c', `command -v ${name}`], { stdio: 'ignore' }).status !== 0,
@@ -30,6 +31,7 @@ export function requirePrograms(programs) {
   throw new Error(`not installed: ${missing.map(([name, source]) => `${name} (${source})`).join(', ')}`);
 }
 
+/** Runs a script's main function. On error, prints the message and sets the exit code to 1. */
 export async function main(run) {
   try {
     await run();

@@ -1,4 +1,4 @@
-// Documents lead somewhere: links to files and headings, paths in the text, and commands that can be pasted.
+// Documentation checks: links, anchors and mentioned paths must exist, and commands must be safe to paste.
 import { execFileSync } from 'node:child_process';
 import { existsSync, readFileSync } from 'node:fs';
 import path from 'node:path';
@@ -7,14 +7,14 @@ import { pasteFaults, shellBlocks } from './shell-commands.mjs';
 const link = /\]\((?!https?:|mailto:)([^)#\s]*)(?:#([^)\s]+))?\)/g;
 const folders =
   'bench|charts|cli|client|core|docs|examples|launcher|manifests|monitoring|node|operator|page|platform|scripts|test';
-/** A path of this repository, as a text names it: `core/ring`. */
+/** Matches a repository path in backticks, such as `core/ring`. */
 const namedPath = new RegExp(`\`((?:${folders})/[\\w./-]+)\``, 'g');
-/** A command within a sentence. */
+/** Matches a shell command in inline code. */
 const inlineCommand = /`((?:curl|docker|helm|kill|kubectl|node|npm|npx|promtool) [^`]+)`/g;
-/** A page that a program, a chart or a comment sends people to. */
+/** Matches a reference to a documentation page in code, charts or comments. */
 const namedPage = /\b(docs\/[\w/-]+\.md)(?:#([\w-]+))?/g;
 
-/** What is wrong in the documents under `root`, one line each. */
+/** Returns one message per documentation problem under `root`. */
 export function documentFaults(root) {
   const files = execFileSync('git', ['ls-files', '--cached', '--others', '--exclude-standard'], {
     cwd: root,
@@ -28,7 +28,7 @@ export function documentFaults(root) {
   });
 }
 
-/** What is wrong in one document; exported for its test. */
+/** Returns the problems in one Markdown document. Exported for testing. */
 export function pageFaults(root, file, text) {
   const prose = text.replaceAll(/```.*?```/gs, (block) => block.replaceAll(/[^\n]/g, ' '));
   const links = [...prose.matchAll(link)].flatMap(({ 0: whole, 1: target, 2: anchor, index }) => {
@@ -62,7 +62,7 @@ function leadsTo(root, page, anchor, text) {
   return anchorsOf(text ?? readFileSync(target, 'utf8')).has(anchor);
 }
 
-/** As GitHub and GitLab make them from headings. */
+/** Returns the anchors that GitHub and GitLab generate from a document's headings. */
 function anchorsOf(text) {
   const headings = text.replaceAll(/^```.*?^```/gms, '').matchAll(/^#+ (.*)$/gm);
   return new Set(

@@ -1,11 +1,12 @@
-// The layers, as a lint rule: which top folder may import which, and who may name an adapter.
-// An adapter is a file named technology + noun (sqlite-storage.ts), or anything in a folder named for its
-// technology; it may be imported by its own folder, by a program's main.ts and by tests, so that all else
-// depends on the port.
+// ESLint rule that restricts imports between top-level directories and imports of adapters.
+//
+// An adapter is a file whose name starts with a technology (sqlite-storage.ts), or any file in a directory
+// named after one. Only its own directory, an entry point (main.ts) and tests may import it, so that all
+// other code depends on the port interface.
 import { builtinModules } from 'node:module';
 import path from 'node:path';
 
-/** What each layer may import besides itself. */
+/** Other layers that each layer may import. */
 const allowedLayers = {
   core: [],
   platform: ['core'],
@@ -26,8 +27,8 @@ const adapterFile = /^(sqlite|tcp|express|kubernetes|local|file)-[a-z0-9-]+\.(js
 const adapterFolders = ['operator/kubernetes', 'operator/local'];
 
 /**
- * Why `specifier`, imported by the file at `filePath` (relative to the root), breaks the layering; undefined
- * if it does not.
+ * Returns the layering violation caused by importing `specifier` from `filePath` (relative to the repository
+ * root), or undefined if the import is allowed.
  */
 export function layeringFault(filePath, specifier) {
   const importer = filePath.split(path.sep).join('/');
@@ -68,7 +69,7 @@ function onlyMain(target) {
   return `'${target}' is an adapter: only main.ts may name it, all else uses its port`;
 }
 
-/** The ESLint plugin that holds the rule. */
+/** ESLint plugin that provides the `layering` rule. */
 export const layeringPlugin = {
   rules: {
     layering: {

@@ -1,6 +1,6 @@
-// Commands in documents, as somebody pastes them into bash or zsh. At its prompt zsh takes a comment for
-// arguments, and refuses a command with a `?`, `*` or `[` that matches no file; both shells replace a `!` by
-// an earlier command.
+// Checks that documented commands work when pasted into bash or zsh. Interactive zsh treats comments as
+// arguments and rejects a `?`, `*` or `[` pattern that matches no file. Both shells apply history expansion
+// to `!`.
 
 const scriptOnly = /(?:^|[;&|)]\s*)exit\b/m;
 const whatIsWrong = {
@@ -26,7 +26,8 @@ export function codeBlocks(text) {
 }
 
 /**
- * What keeps a block from being pasted, with lines counted from 0. A block that exits is a script for a file.
+ * Returns the problems that prevent pasting a block, with zero-based line numbers. A block that calls `exit`
+ * is considered a script and is not checked.
  */
 export function pasteFaults(commands) {
   if (scriptOnly.test(commands)) return [];
@@ -39,9 +40,9 @@ export function pasteFaults(commands) {
   return faults;
 }
 
-/** Signs that a shell does not take as they are. */
+/** Yields the unquoted characters that an interactive shell would not treat literally, and ellipses. */
 function* unquotedSigns(text) {
-  // What is open: a double quote, or the bracket that closes a command within a command.
+  // Stack of open double quotes and parentheses.
   const open = [];
   for (let at = 0; at < text.length; at += 1) {
     const sign = text[at];

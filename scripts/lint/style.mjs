@@ -7,11 +7,11 @@ import path from 'node:path';
 const kebabCase = /^[a-z0-9]+(-[a-z0-9]+)*(\.(test|slow|config|d))*\.(tsx?|mjs)$/;
 const vagueNames = new Set(['utils', 'util', 'helpers', 'helper', 'manager', 'common', 'misc', 'lib']);
 const leftover = /\b(?:TODO|FIXME|XXX)\b|@ts-ignore|@ts-nocheck|eslint-disable|prettier-ignore/;
-/** Skips what needs a program that a machine lacks; nothing else skips tests. */
+/** The only file that may skip tests. It skips those that require a tool that is not installed. */
 const maySkip = 'test/support/needs.ts';
 const skippedTest = /\b(?:it|test|describe)\.(?:only|skip|todo|failing)\b|\bx(?:it|describe)\(/;
 
-/** What is wrong with the sources under `root`, one line each. */
+/** Returns one message per style violation in the sources under `root`. */
 export function styleFaults(root) {
   return sourceFiles(root).flatMap((file) => faultsOf(file, readFileSync(path.join(root, file), 'utf8')));
 }
@@ -27,7 +27,7 @@ function sourceFiles(root) {
     .filter((file) => file !== 'scripts/lint/style.mjs');
 }
 
-/** What is wrong with one file; exported for its test. */
+/** Returns the style violations in one file. Exported for testing. */
 export function faultsOf(file, text) {
   const faults = [];
   const say = (line, fault) => faults.push(`${file}:${line}: ${fault}`);
@@ -35,7 +35,7 @@ export function faultsOf(file, text) {
   for (const part of file.replace(/\..*$/, '').split(/[/-]/)) {
     if (vagueNames.has(part)) say(1, `'${part}' says nothing: name the file for what it holds`);
   }
-  // A test says in its descriptions what it is for.
+  // Test files need no header, because their titles describe them.
   if (!file.endsWith('.test.ts') && !/^(#!.*\n)?(\/\*\*|\/\/|\/\*)/.test(text))
     say(1, 'a file opens with a few lines on its role');
   text.split('\n').forEach((line, index) => {

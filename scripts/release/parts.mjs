@@ -1,5 +1,4 @@
-// What a release consists of, and how each part is built and published. A part that cannot be built on this
-// machine throws a LeftOut with the reason.
+// Defines the release artifacts and how each is built and published.
 import { execFileSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import {
@@ -16,15 +15,16 @@ import path from 'node:path';
 import { ask, step } from '../kind/steps.mjs';
 import { releaseNotes } from './notes.mjs';
 
+/** Thrown, with the reason, when an artifact cannot be built on this host. */
 export class LeftOut extends Error {}
 
-/** Of the processors that an image is made for, as Docker and as Node.js call them. */
+/** Image architectures, mapping Docker names to Node.js names. */
 const processors = { amd64: 'x64', arm64: 'arm64' };
 const platforms = Object.keys(processors).map((processor) => `linux/${processor}`);
 
 /**
- * `registry` has the image and the chart: HOST or HOST/PATH. Each part has a `build`, most of them a `file`
- * that this writes into `folder`, and some the command that publishes it.
+ * Returns the artifacts by name. Each may have a `build` function, the `file` that it writes to `folder`, and
+ * a `publish` command. `registry` (HOST or HOST/PATH) receives the image and the chart.
  */
 export function partsOf({ root, folder, version, registry }) {
   const inFolder = (name) => path.join(folder, name);
@@ -100,14 +100,17 @@ export function partsOf({ root, folder, version, registry }) {
   };
 }
 
-/** The Dockerfile, and what .dockerignore lets in. */
+/** Returns the paths of the build context: the Dockerfile, .dockerignore and the files that it includes. */
 function imageContext(root) {
   const lines = readFileSync(path.join(root, '.dockerignore'), 'utf8').split('\n');
   const included = lines.filter((line) => line.startsWith('!')).map((line) => line.slice(1));
   return ['Dockerfile', '.dockerignore', ...included];
 }
 
-/** To see that it can be. Resolves to whether it runs here, in words. */
+/**
+ * Builds the image for one architecture as a check. Resolves to a message stating whether it runs on this
+ * host.
+ */
 async function buildImage(root, processor, version, about) {
   const engine = ['docker', 'podman'].find((name) => ask(name, ['info']) !== undefined);
   if (engine === undefined) throw new LeftOut('neither docker nor podman runs here');
@@ -133,7 +136,7 @@ function helm() {
   return process.env.KVORUM_HELM || 'helm';
 }
 
-/** The chart of a release takes the image of that release. */
+/** Packages the Helm chart with its default image repository set to the release registry. */
 function packChart(root, folder, registry) {
   if (ask(helm(), ['version']) === undefined) throw new LeftOut('there is no helm here');
   const source = path.join(folder, 'chart', 'kvorum');

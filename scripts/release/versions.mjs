@@ -1,11 +1,11 @@
-// One version for all: the places where it stands.
+// Keeps the version number consistent across all files that contain it.
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 
 const inPackage = /^ {2}"version": "(.+)"/gm;
 const inExample = /registry\.example\/kvorum:(\d[\w.-]*)/g;
 
-/** Each pattern has the version as its group. */
+/** Files that contain the version, each with a pattern that captures it in its first group. */
 const places = [
   ['package.json', inPackage],
   ['cli/package.json', inPackage],
@@ -21,7 +21,7 @@ export function versionOf(root) {
   return JSON.parse(readFileSync(path.join(root, 'package.json'), 'utf8')).version;
 }
 
-/** A line for each place that does not have it. */
+/** Returns one message for each location whose version is missing or differs from package.json. */
 export function versionFaults(root) {
   const version = versionOf(root);
   return places.flatMap(([file, pattern]) => {
@@ -31,7 +31,10 @@ export function versionFaults(root) {
   });
 }
 
-/** A line if there is no backup of this version, which all later ones are held to. */
+/**
+ * Returns a message if this version has no backup fixture. Later versions are tested for compatibility with
+ * it.
+ */
 export function sampleFaults(root) {
   const sample = `test/fixtures/backup-${versionOf(root)}.tar.gz`;
   return existsSync(path.join(root, sample))
@@ -43,7 +46,7 @@ export function setVersion(root, version) {
   for (const [name, pattern] of places) {
     const file = path.join(root, name);
     const text = readFileSync(file, 'utf8');
-    // The version is the last that a pattern finds, but for a quote.
+    // The version is at the end of the match, apart from an optional closing quote.
     const next = text.replaceAll(pattern, (found, before) => {
       const at = found.lastIndexOf(before);
       return found.slice(0, at) + version + found.slice(at + before.length);
