@@ -44,12 +44,13 @@ export async function whileHeld<Result>(
   giveBack: (leftMs: number) => Promise<unknown>,
 ): Promise<Result> {
   const { signal, token } = kept;
+  const holding = await initialHolding(kept);
   const ending = new AbortController();
   const pass = () => ending.abort(signal?.reason);
   signal?.addEventListener('abort', pass);
   if (signal?.aborted === true) pass();
   const isDone = new AbortController();
-  const state = { ...kept, ending, isDone: isDone.signal, holding: heldSince(kept.since, kept.ttlMs) };
+  const state = { ...kept, ending, isDone: isDone.signal, holding };
   const keeping = keep(state, giveBack);
   const lock = {
     // Synchronous work blocks the timers, so each access checks the clock.
@@ -70,6 +71,19 @@ export async function whileHeld<Result>(
     signal?.removeEventListener('abort', pass);
     await keeping;
   }
+}
+
+/**
+ * Returns the holding with which the work starts. The TTL counts from the first attempt of the acquisition, so
+ * retries can use it up although the last attempt has only just succeeded. It is then renewed first.
+ */
+async function initialHolding({ locks, key, token, since, ttlMs, signal }: Kept): Promise<Holding> {
+  const [holding, now] = [heldSince(since, ttlMs), clocksNow()];
+  if (leftMs(holding, now) > ttlMs / 3) return holding;
+  return renew(locks, key, ttlMs / 1_000, { ifMatch: token, signal, timeoutMs: ttlMs }).then(
+    () => heldSince(now, ttlMs),
+    () => holding,
+  );
 }
 
 function lose({ ending, what }: Keeping, cause?: unknown): void {

@@ -42,11 +42,17 @@ export function appendJob(
   return { ...answerOf({ key: storeJob(table, queue, row, delay), version }, version), status: 201 };
 }
 
-/** @param mode - `backoff`, `cancel`, or a delay in seconds. */
-export function releaseJob(table: MemoryTable, key: string, mode: string): MemoryAnswer {
+/** Ends a claim. The parameter `release` is `backoff`, `cancel`, or a delay in seconds. */
+export function releaseJob(table: MemoryTable, key: string, parameters: URLSearchParams): MemoryAnswer {
+  const mode = parameters.get('release') ?? '';
+  const minAttempt = Number(parameters.get('minAttempt'));
+  const isValid = mode === 'backoff' && Number.isInteger(minAttempt) && minAttempt >= 1 && minAttempt <= 1e6;
+  if (parameters.has('minAttempt') && !isValid)
+    return problem(400, 'malformed-query', 'minAttempt requires release=backoff and a positive integer.');
   const row = table.get(key);
   if (row === undefined) return problem(412, 'precondition-failed', 'The job does not exist.');
-  const { attempts = 0, delivery } = row;
+  const { delivery } = row;
+  const attempts = Math.max(row.attempts ?? 0, minAttempt);
   const { retryAfter = 1, maxRetryAfter = 900 } = delivery ?? {};
   const backoff = Math.min(maxRetryAfter, retryAfter * 2 ** Math.min(Math.max(attempts - 1, 0), 32));
   const seconds = { backoff, cancel: 0 }[mode] ?? Number(mode);
@@ -54,7 +60,7 @@ export function releaseJob(table: MemoryTable, key: string, mode: string): Memor
   if (seconds === 0 && row.heldUntil === undefined)
     return answerOf({ key, version: row.version }, row.version);
   const isCanceled = mode === 'cancel' && delivery !== undefined;
-  const ended = isCanceled ? { ...row, attempts: attempts - 1, delivery: undefined } : row;
+  const ended = isCanceled ? { ...row, attempts: attempts - 1, delivery: undefined } : { ...row, attempts };
   const receipt = table.endClaim(key, ended, seconds);
   return answerOf(receipt.key === key ? receipt : { ...receipt, deadLettered: true }, receipt.version);
 }

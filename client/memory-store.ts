@@ -108,7 +108,7 @@ export class MemoryStore {
     const { key } = write;
     const row = this.table.get(key);
     if (parameters.has('append')) return appendJob(this.table, key, parameters, init);
-    if (parameters.has('release')) return releaseJob(this.table, key, parameters.get('release') ?? '');
+    if (parameters.has('release')) return releaseJob(this.table, key, parameters);
     if (write.op === 'renew' && row !== undefined) {
       return answerOf({ key, version: row.version, ...extend(row, Number(write.ttl)) }, row.version);
     }

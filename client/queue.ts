@@ -44,6 +44,11 @@ export interface ReleaseOptions extends CallOptions {
   delay?: number | undefined;
   /** Makes the job available immediately, and does not count this delivery as an attempt. */
   cancel?: boolean | undefined;
+  /**
+   * Counts this delivery as at least this attempt. Use it to restore a count that a `put` has reset. It cannot
+   * be combined with `delay` or `cancel`.
+   */
+  minAttempt?: number | undefined;
 }
 
 export interface Released extends Receipt {
@@ -125,7 +130,7 @@ export async function claim<Value>(
 export async function release(
   collection: Collection<unknown>,
   job: Receipt,
-  { delay, cancel = false, ...limits }: ReleaseOptions = {},
+  { delay, cancel = false, minAttempt, ...limits }: ReleaseOptions = {},
 ): Promise<Released> {
   if (cancel && delay !== undefined) {
     const facts = { code: 'malformed-request', applied: 'nothing' } as const;
@@ -133,7 +138,8 @@ export async function release(
   }
   const store = storeOf(collection);
   const mode = encodeURIComponent(cancel ? 'cancel' : (delay ?? 'backoff'));
-  const target = `${store.targetOf(job.key)}&release=${mode}`;
+  const count = minAttempt === undefined ? '' : `&minAttempt=${encodeURIComponent(minAttempt)}`;
+  const target = `${store.targetOf(job.key)}&release=${mode}${count}`;
   const headers = { 'If-Match': `"${job.version}"` };
   const call = { ...limits, method: 'POST', target, headers, namesVersion: true } as const;
   const { key, version, deadLettered = false } = jobIn(await store.transport.send(call));

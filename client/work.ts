@@ -77,9 +77,12 @@ export async function work<Value>(
 class Consumer<Value> {
   /**
    * Jobs whose handler stored a new value and then threw. That write ended the claim and reset the attempt
-   * count, so the server cannot delay the retry. This consumer does so when it next receives the job.
+   * count, so the failure could not be reported. This consumer reports it when it next receives the job.
    */
-  private readonly rewritten = new Map<string, { failures: number; needsBackoff: boolean }>();
+  private readonly rewritten = new Map<
+    string,
+    { job: FailedJob<Value>; error: unknown; isReported: boolean }
+  >();
   private readonly onError: NonNullable<WorkOptions<Value>['onError']>;
 
   constructor(
@@ -118,7 +121,7 @@ class Consumer<Value> {
   }
 
   private async process(delivery: Delivery): Promise<void> {
-    if (await this.applyMissedBackoff(delivery)) return;
+    if (await this.reportMissedFailure(delivery)) return;
     const { key, version } = delivery.job;
     const { ttl = defaultClaimTtl } = this.options;
     const what = `The claim on job ${JSON.stringify(key)}`;
@@ -147,40 +150,50 @@ class Consumer<Value> {
       attempt.hasReturned = true;
     };
     // A conflict before the claim can have expired means that the job was deleted, released or rewritten.
-    const isSettled = (error: unknown) =>
-      (attempt.claim?.signal.reason as Error | undefined)?.cause instanceof ConflictError ||
-      (error instanceof ConflictError && (attempt.claim?.remainingMs() ?? 0) > 0);
+    const earlyConflict = (error: unknown) => {
+      const { cause } = (attempt.claim?.signal.reason ?? {}) as Partial<Error>;
+      if (cause instanceof ConflictError) return cause;
+      return error instanceof ConflictError && (attempt.claim?.remainingMs() ?? 0) > 0 ? error : undefined;
+    };
     try {
       await whileHeld({ ...kept, signal: undefined }, handle, () => Promise.resolve());
       await this.collection.delete(key, { ifMatch: version });
     } catch (error) {
-      if (attempt.hasReturned !== true || !isSettled(error)) {
+      if (attempt.hasReturned !== true || earlyConflict(error) === undefined) {
         // An expiring claim counts as a failed attempt without a request, and the cluster may be unreachable.
         const isLost = attempt.claim?.signal.aborted !== false;
         const outcome = isLost ? undefined : await release(this.collection, delivery.job).catch(asError);
-        if (isSettled(outcome)) this.noteRewritten(key);
         const deadLettered = outcome !== undefined && 'deadLettered' in outcome && outcome.deadLettered;
-        this.onError(error, { ...delivery.job, value: attempt.value, deadLettered });
+        const failed = { ...delivery.job, value: attempt.value, deadLettered };
+        // A conflict has a version only if the job still exists.
+        if (earlyConflict(outcome)?.version === undefined) this.rewritten.delete(key);
+        else this.noteRewritten(failed, error);
+        this.onError(error, failed);
         return;
       }
     }
     this.rewritten.delete(key);
   }
 
-  private noteRewritten(key: string): void {
+  private noteRewritten(job: FailedJob<Value>, error: unknown): void {
     if (this.rewritten.size >= maxRewrittenJobs) this.rewritten.clear();
-    const failures = (this.rewritten.get(key)?.failures ?? 0) + 1;
-    this.rewritten.set(key, { failures, needsBackoff: true });
+    const attempt = Math.max(job.attempt, (this.rewritten.get(job.key)?.job.attempt ?? 0) + 1);
+    this.rewritten.set(job.key, { job: { ...job, attempt }, error, isReported: false });
   }
 
-  /** Releases a job with the backoff that it missed (see `rewritten`). Returns whether it did. */
-  private async applyMissedBackoff({ job }: Delivery): Promise<boolean> {
-    const known = this.rewritten.get(job.key);
-    if (known?.needsBackoff !== true) return false;
-    known.needsBackoff = false;
-    const { retryAfter = 1, maxRetryAfter = 900 } = this.options;
-    const delay = Math.min(maxRetryAfter, retryAfter * 2 ** Math.min(known.failures - 1, 32));
-    await release(this.collection, job, { delay }).catch(asError);
+  /** Releases a job to report the failure that the server missed (see `rewritten`). Returns whether it did. */
+  private async reportMissedFailure({ job }: Delivery): Promise<boolean> {
+    const failure = this.rewritten.get(job.key);
+    if (failure === undefined || failure.isReported) return false;
+    failure.isReported = true;
+    const { attempt } = failure.job;
+    // The server has kept the count, for example because the handler released the job itself.
+    if (job.attempt > attempt) return false;
+    const outcome = await release(this.collection, job, { minAttempt: attempt }).catch(() => undefined);
+    if (outcome?.deadLettered === true) {
+      this.rewritten.delete(job.key);
+      this.onError(failure.error, { ...failure.job, deadLettered: true });
+    }
     return true;
   }
 

@@ -35,7 +35,12 @@ const readParameters = ['key', 'consistency', 'atLeast', 'wait', 'expires', 'ver
 const deleteParameters = ['key'];
 const putParameters = ['key', 'ttl', 'with', 'wait'];
 /** The parameter that selects each kind of POST, and the options of that kind. */
-const postOptions = { increment: ['min', 'max', 'ttl'], renew: [], release: [], append: ['delay'] } as const;
+const postOptions = {
+  increment: ['min', 'max', 'ttl'],
+  renew: [],
+  release: ['minAttempt'],
+  append: ['delay'],
+} as const;
 const postKinds = Object.keys(postOptions) as (keyof typeof postOptions)[];
 const postParameters = ['key', ...new Set([...postKinds, ...Object.values(postOptions).flat()])];
 const contentTypeLengthMax = 255;
@@ -142,10 +147,9 @@ function parsePost(head: RequestHead, path: string, all: Parameters, limits: Lim
   const key = keyOf(path, parameters, isForStoredKey ? keyBytesMost : limits.keyBytesMax);
   if (kind === undefined) throw malformed(`POST requires one of the parameters ${postKinds.join(', ')}`);
   rejectOthers(parameters, kind, postOptions[kind]);
-  const argument = parameters.get(kind) ?? '';
   if (kind === 'increment') return parseIncrement(head, key, parameters);
-  if (kind === 'renew') return parseRenew(head, key, argument);
-  return kind === 'release' ? parseRelease(head, key, argument) : parseAppend(head, key, parameters);
+  if (kind === 'renew') return parseRenew(head, key, parameters.get(kind) ?? '');
+  return kind === 'release' ? parseRelease(head, key, parameters) : parseAppend(head, key, parameters);
 }
 
 function parseIncrement(head: RequestHead, key: Uint8Array, parameters: Parameters): IncrementCommand {
@@ -186,7 +190,9 @@ function parseAppend(head: RequestHead, key: Uint8Array, parameters: Parameters)
   };
 }
 
-function parseRelease(head: RequestHead, key: Uint8Array, mode: string): ReleaseCommand {
+function parseRelease(head: RequestHead, key: Uint8Array, parameters: Parameters): ReleaseCommand {
+  const mode = parameters.get('release') ?? '';
+  const minAttempt = integerIn(parameters, 'minAttempt') ?? undefined;
   const isNamed = mode === 'backoff' || mode === 'cancel';
   const field = 'release, unless it is backoff or cancel,';
   const retry = isNamed ? mode : delayMsOf(mode === '' ? 0 : decimalIn(mode), claimSecondsMax, field, null);
@@ -194,7 +200,14 @@ function parseRelease(head: RequestHead, key: Uint8Array, mode: string): Release
   const [version] = versions ?? [];
   if (type !== 'ifMatch' || version === undefined || versions?.length !== 1)
     throw new KvorumError('condition-required', 'A release needs If-Match with the version of the claim.');
-  return { type: 'release', key, version, retry, idempotencyKey: checkIdempotencyKey(head.idempotencyKey) };
+  return {
+    type: 'release',
+    key,
+    version,
+    retry,
+    minAttempt,
+    idempotencyKey: checkIdempotencyKey(head.idempotencyKey),
+  };
 }
 
 /** Rejects parameters that are valid for the method, but do not apply together with `selector`. */

@@ -13,6 +13,7 @@ import {
   transaction,
   work,
 } from '@kvorum/client';
+import type { Job } from '@kvorum/client';
 import { equal, throws } from './case-checks.js';
 import type { ClientCase } from './case-checks.js';
 
@@ -199,6 +200,31 @@ export const queueCases: ClientCase[] = [
       const onError = (error: unknown) => errors?.push((error as Error).message);
       await work(kv, '{settle}/', perform, { retryAfter: 600, signal: stopping.signal, onError });
       equal([seen, errors], [['stuck', 'paid', 'step 1', 'step 2'], ['stuck']]);
+    },
+  },
+  {
+    name: 'dead-letters a job whose handler saves progress and then throws',
+    async run(kv) {
+      const { key } = await append(kv, '{progress}/', '0');
+      const stopping = new AbortController();
+      const [attempts, failures]: unknown[][] = [[], []];
+      const perform = async (job: Job<string>) => {
+        attempts?.push(job.attempt);
+        if (attempts?.length === 6) stopping.abort();
+        await kv.put(key, String(Number(job.value) + 1), { ifMatch: job.version });
+        throw new Error('always');
+      };
+      await work(kv, '{progress}/', perform, {
+        ...{ untilEmpty: true, maxAttempts: 3, retryAfter: 0.02, signal: stopping.signal },
+        onError: (_error, job) => failures?.push(`${job?.attempt} ${job?.deadLettered}`),
+      });
+      equal(attempts, [1, 2, 3]);
+      equal(failures, ['1 false', '2 false', '3 false', '3 true']);
+      const dead = (await deadLetters(kv, '{progress}/').next()).value;
+      equal([dead?.originalKey, (await kv.get(dead?.key ?? key))?.value], [key, '3']);
+      const invalid = [{ minAttempt: 0 }, { minAttempt: 2, cancel: true }];
+      for (const options of invalid)
+        await throws(InvalidRequestError, () => release(kv, dead ?? { key, version: '' }, options));
     },
   },
 ];

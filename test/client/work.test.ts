@@ -1,10 +1,14 @@
 /** `work` and `claim` with an in-memory store behind an unreliable network. */
-import { expect, it, jest } from '@jest/globals';
-import { append, claim, connect, InvalidRequestError, json, work } from '@kvorum/client';
-import type { Fetch } from '@kvorum/client';
+import { afterEach, expect, it, jest } from '@jest/globals';
+import { append, claim, connect, InvalidRequestError, json, release, withLock, work } from '@kvorum/client';
+import type { Fetch, Job } from '@kvorum/client';
 import { MemoryStore } from '@kvorum/client/testing';
 
 const queue = '{jobs}/';
+
+afterEach(() => {
+  jest.restoreAllMocks();
+});
 
 it('releases a job whose claim is aborted in transit, without counting an attempt', async () => {
   const store = new MemoryStore();
@@ -61,6 +65,66 @@ it('reports a job whose claim expired before it could be deleted', async () => {
   };
   await work(connect('http://store', { fetch }), queue, () => stopping.abort(), options);
   expect(failed).toMatchObject([{ key, attempt: 1, deadLettered: false }]);
+});
+
+it('uses every attempt of a job that its handler releases before it throws', async () => {
+  const kv = connect('http://store', { fetch: new MemoryStore().fetch });
+  await append(kv, queue, 'job');
+  const attempts: number[] = [];
+  const handler = async (job: Job<string>) => {
+    attempts.push(job.attempt);
+    await release(kv, job, { delay: 0 });
+    throw new Error('failed');
+  };
+  await work(kv, queue, handler, { untilEmpty: true, maxAttempts: 3, retryAfter: 0, onError: jest.fn() });
+  expect(attempts).toEqual([1, 2, 3]);
+});
+
+it('does not charge a new job with the failure of a deleted job that had the same key', async () => {
+  const kv = connect('http://store', { fetch: new MemoryStore().fetch });
+  const key = `${queue}own`;
+  await kv.put(key, 'first');
+  const stopping = new AbortController();
+  const seen: string[] = [];
+  const handler = async ({ value, attempt }: Job<string>) => {
+    seen.push(`${value} ${attempt}`);
+    if (value === 'second') {
+      stopping.abort();
+      return;
+    }
+    await kv.delete(key);
+    throw new Error('failed');
+  };
+  const onError = () => void kv.put(key, 'second');
+  await work(kv, queue, handler, { retryAfter: 0, signal: stopping.signal, onError });
+  expect(seen).toEqual(['first 1', 'second 1']);
+});
+
+/** Returns a client whose first write fails after 19 seconds, as if its worker had died while it was waiting. */
+function connectWithSlowFailure(store: MemoryStore) {
+  let hasFailed = false;
+  const fetch: Fetch = (url, init) => {
+    if (hasFailed) return store.fetch(url, init);
+    hasFailed = true;
+    const now = Date.now.bind(Date);
+    jest.spyOn(Date, 'now').mockImplementation(() => now() + 19_000);
+    return Promise.reject(new Error('connection reset'));
+  };
+  return connect('http://store', { fetch });
+}
+
+it('runs a job whose claim request was retried for longer than the TTL', async () => {
+  const store = new MemoryStore();
+  await append(connect('http://store', { fetch: store.fetch }), queue, 'job');
+  const [handler, onError] = [jest.fn(), jest.fn<() => void>()];
+  const stopping = new AbortController();
+  for (const mock of [handler, onError]) mock.mockImplementation(() => stopping.abort());
+  await work(connectWithSlowFailure(store), queue, handler, { ttl: 15, signal: stopping.signal, onError });
+  expect([handler.mock.calls.length, onError.mock.calls]).toEqual([1, []]);
+});
+
+it('runs the work of a lock whose request was retried for longer than the TTL', async () => {
+  expect(await withLock(connectWithSlowFailure(new MemoryStore()), 'lock', () => 'done')).toBe('done');
 });
 
 it.each([0, 1.5, NaN])('rejects a concurrency of %d', async (concurrency) => {

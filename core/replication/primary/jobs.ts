@@ -138,9 +138,12 @@ export function release(
   return giveUpIfExhausted(target, held) ?? makeAvailable(target, held.attempts);
 }
 
-/** Ends a claim, and delays the job by `by` milliseconds, or by its backoff if `value` is not empty. */
+/**
+ * Ends a claim, and delays the job by `by` milliseconds, or by its backoff if `value` is not empty. `min` is a
+ * lower bound for the attempt count.
+ */
 export function defer(
-  { key: job, by, value }: TransactionOperation,
+  { key: job, by, value, min }: TransactionOperation,
   state: KeyState,
   moment: Moment,
 ): JobChanges {
@@ -148,9 +151,9 @@ export function defer(
   if (current === null) return { changes: [] };
   const target = { job, current, state, moment };
   const held = recordFor(current, state.of(claimKey(job)));
-  const attempts = attemptsOf(target);
+  const attempts = Math.max(attemptsOf(target), min ?? 0);
   const delayMs = value.length > 0 ? backoffMs(held?.delivery?.policy ?? defaultRetryPolicy, attempts) : by;
-  return giveUpIfExhausted(target, held) ?? delay(target, delayMs, attempts);
+  return giveUpIfExhausted(target, held && { ...held, attempts }) ?? delay(target, delayMs, attempts);
 }
 
 /** Delays a job that an earlier operation of the transaction has written, by `by` milliseconds. */

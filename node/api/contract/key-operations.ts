@@ -1,5 +1,6 @@
 /** `/v1/kv` and `/v1/kv/{key}` in the contract. */
 import { delaySecondsMax } from '../../../core/protocol/queue.js';
+import { maxAttemptsLimit } from '../../../core/protocol/retry-policy.js';
 import {
   expiresIn,
   idempotencyKey,
@@ -94,6 +95,11 @@ const postOperation = (by: string) => ({
         'after its last attempt it is dead-lettered. `cancel` retries it at once and does not count the attempt.',
       { type: 'string', pattern: '^(backoff|cancel|[0-9]+([.][0-9]+)?)?$' },
     ),
+    query('minAttempt', 'With `release=backoff`: counts this delivery as at least this attempt.', {
+      type: 'integer',
+      minimum: 1,
+      maximum: maxAttemptsLimit,
+    }),
     ifMatch,
     ifNoneMatch,
     idempotencyKey,

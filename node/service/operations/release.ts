@@ -2,12 +2,12 @@
 import { keyText } from '../../../core/protocol/entry.js';
 import type { Version } from '../../../core/protocol/operation.js';
 import { originalJobKey } from '../../../core/protocol/queue.js';
-import { defaultRetryPolicy } from '../../../core/protocol/retry-policy.js';
+import { defaultRetryPolicy, maxAttemptsLimit } from '../../../core/protocol/retry-policy.js';
 import type { TransactionOperation } from '../../../core/protocol/transaction.js';
 import type { Operation } from '../operation.js';
 import { noArguments, runTransaction } from '../store-operations.js';
 import type { Applied, TransactionFailure } from '../store-operations.js';
-import { checkExpiringKey } from '../write.js';
+import { checkExpiringKey, invalid } from '../write.js';
 
 export interface ReleaseCommand {
   type: 'release';
@@ -19,6 +19,8 @@ export interface ReleaseCommand {
    * `cancel`, immediately and without counting this delivery as an attempt.
    */
   retry: number | 'backoff' | 'cancel';
+  /** With `backoff`: counts this delivery as at least this attempt, because a put has reset the count. */
+  minAttempt?: number | undefined;
   /** Empty if the request has none. */
   idempotencyKey: string;
 }
@@ -32,11 +34,18 @@ export type ReleaseResult =
 
 const flag = Uint8Array.of(1);
 
-function operationOf({ key, retry }: ReleaseCommand): TransactionOperation {
+function operationOf({ key, retry, minAttempt }: ReleaseCommand): TransactionOperation {
   if (retry === 'cancel') return { ...noArguments, type: 'release', key, value: flag };
   // A 0.2.0 primary ignores the flag, and applies the fixed delay.
   if (retry === 'backoff')
-    return { ...noArguments, type: 'defer', key, value: flag, by: defaultRetryPolicy.retryAfterMs };
+    return {
+      ...noArguments,
+      type: 'defer',
+      key,
+      value: flag,
+      by: defaultRetryPolicy.retryAfterMs,
+      min: minAttempt ?? null,
+    };
   return { ...noArguments, type: retry === 0 ? 'release' : 'defer', key, by: retry };
 }
 
@@ -44,6 +53,13 @@ export const release: Operation<ReleaseCommand, ReleaseResult> = {
   access: 'write',
 
   validate(command, where) {
+    const { minAttempt, retry } = command;
+    if (minAttempt !== undefined && (retry !== 'backoff' || minAttempt < 1 || minAttempt > maxAttemptsLimit))
+      throw invalid(
+        'malformed-query',
+        where,
+        `minAttempt requires release=backoff, and must be from 1 to ${maxAttemptsLimit}`,
+      );
     // A delay is stored as a claim, whose internal keys are longer than the key of the job.
     if (operationOf(command).type === 'defer') checkExpiringKey(command.key, where);
   },
