@@ -1,12 +1,12 @@
-# A program whose configuration is a folder, which follows the store: no restart, and no client in the program.
-# It names the store `kv` of its namespace, and the image that this store runs.
+# Live configuration reload: a sidecar syncs keys to files, so the application needs no client or restart.
+# References the cluster `kv` in the same namespace, and the image that this cluster runs.
 apiVersion: v1
 kind: Pod
 metadata:
   name: config-reload
 spec:
   initContainers:
-    # A sidecar: it runs beside the program, which is started once all files are there.
+    # Sidecar. The application starts after the initial sync has written all files.
     - name: config
       image: registry.example/kvorum:0.2.0
       restartPolicy: Always
@@ -20,7 +20,7 @@ spec:
       volumeMounts:
         - { name: config, mountPath: /config }
   containers:
-    # Stands for the program. Each file is replaced as a whole, so nobody reads half a value.
+    # Placeholder for the application. Files are replaced atomically, so it never reads a partial value.
     - name: program
       image: registry.example/kvorum:0.2.0
       command: [sh, -c, 'while sleep 1; do cat /config/greeting; echo; done']

@@ -1,7 +1,10 @@
 /**
- * Ends keys whose time is over, in the partitions that this worker leads. The deadlines lie in the store,
- * beside their keys, in their order; so nothing is remembered here but when to look again, and a new primary
- * goes on where the last one was. A partition without deadlines costs nothing.
+ * Expiry sweeper: deletes expired keys and releases expired job claims in the partitions that this worker
+ * leads.
+ *
+ * Expiry times are stored in a time-ordered index in the same partition as their keys. The sweeper keeps only
+ * its scan schedule in memory, so a new primary resumes where the previous one stopped. Partitions without
+ * expiry times are not scanned periodically.
  */
 import { clockKey, dueKey, parseDueKey } from '../../core/protocol/expiry.js';
 import type { WriteOperation, WriteOutcome } from '../../core/protocol/operation.js';
@@ -16,19 +19,19 @@ import { firstRows } from './first-rows.js';
 import { TiedKeys } from './tied-keys.js';
 
 const retryMs = 500;
-/** A deadline is met by up to so much late, so that many are met together. */
+/** Delay added to each expiry time, so that keys that expire close together are deleted in one batch. */
 const patienceMs = 100;
 const nothing = new Uint8Array(0);
 const plain = { contentType: '', value: nothing, min: null, max: null };
 
 export class ExpiryKeeper {
-  /** By partition: when to look for deadlines that are due; absent where there are none. */
+  /** Time of the next scan, by partition. Absent for partitions without pending expiry times. */
   private readonly lookAt = new Map<number, number>();
-  /** Epochs in which this worker leads. */
+  /** Current epoch of each partition that this worker leads. */
   private readonly led = new Map<number, number>();
-  /** Partitions in which it was looked whether keys are tied to others. */
+  /** Partitions that have been checked for dependent keys in the current epoch. */
   private readonly looked = new Set<number>();
-  /** Those that pass through here on their way to the replicas. */
+  /** Wraps the local replicas to observe new expiry times and to cascade deletes to dependent keys. */
   readonly replicas: LocalReplicas;
   readonly clockCheckpoints: ClockCheckpoints;
   private readonly tied: TiedKeys;
@@ -58,7 +61,7 @@ export class ExpiryKeeper {
     };
   }
 
-  /** Whoever becomes the primary looks once whether there are deadlines. */
+  /** Updates the set of led partitions, and schedules an initial scan for each one that has a new epoch. */
   ringChanged(): void {
     this.clockCheckpoints.expedite();
     for (const [partition, { epoch, primary }] of this.local.ring()?.partitions.entries() ?? []) {
@@ -76,7 +79,7 @@ export class ExpiryKeeper {
     }
   }
 
-  /** Nothing waits for the next tick. */
+  /** Whether no cascading delete is waiting for the next tick. */
   get isIdle(): boolean {
     return this.tied.isIdle;
   }
@@ -114,13 +117,14 @@ export class ExpiryKeeper {
   private look(partition: number): void {
     const epoch = this.led.get(partition);
     const logTime = this.local.logTime(partition);
-    // What is written from now on is noted anew.
+    // Any expiry time written from here on schedules a new scan.
     this.lookAt.delete(partition);
     if (epoch === undefined) return;
     if (logTime === null) return this.lookWithin(partition, retryMs);
     if (!this.looked.has(partition)) this.tied.look(partition, epoch);
     this.looked.add(partition);
-    // Its own replica has all that was committed; the primary looks once more before it ends anything.
+    // An eventual read suffices: the primary's replica has all committed entries, and each key is rechecked
+    // before deletion.
     const range = { start: dueKey(0, nothing), end: dueKey(Number.MAX_SAFE_INTEGER, nothing) };
     const read = { range, consistency: 'eventual', limit: thresholds.expiredKeysPerWrite } as const;
     firstRows(this.local, partition, epoch, read, (outcome) => {
@@ -136,7 +140,9 @@ export class ExpiryKeeper {
     });
   }
 
-  /** The primary looks at each once more: it may have been given more time. */
+  /**
+   * Submits the deletes and claim releases. The primary rechecks each, because the TTL may have been renewed.
+   */
   private end(partition: number, epoch: number, due: readonly { at: number; key: Uint8Array }[]): void {
     const keys: TransactionOperation[] = [];
     const claims: TransactionOperation[] = [];

@@ -1,11 +1,11 @@
 /**
- * The first rows of a range of one partition. What was deleted a moment ago is still in the table, so a part
- * of a range may have few rows, or none, and others behind them.
+ * Reads the first keys of a range in one partition. Recently deleted rows remain in the table, so a single
+ * range read can return few or no rows even though more follow.
  */
 import type { RangeOutcome, RangeRead, RangeRow } from '../../core/protocol/range-read.js';
 import type { LocalReplicas } from '../ports.js';
 
-/** At least `read.limit` rows if there are so many, and at most twice that. */
+/** Reads until it has `read.limit` rows or the range is exhausted. Returns at most twice the limit. */
 export function firstRows(
   local: LocalReplicas,
   partition: number,

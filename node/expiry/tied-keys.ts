@@ -1,7 +1,9 @@
 /**
- * Ends what is tied to a key before the key itself. The primary refuses to end a key that has others tied to
- * it, and names it: then these are ended in groups, and the request is made anew. So a new primary goes on
- * where the last one was. A partition without such keys costs a deletion one look into memory.
+ * Cascading delete: removes dependent keys before their owner.
+ *
+ * The primary rejects the deletion of a key that has dependents and identifies that owner. This module then
+ * deletes the dependents in batches and retries the request, so a new primary can resume the cascade. In a
+ * partition without dependent keys, the overhead per delete is one in-memory lookup.
  */
 import type { NotApplied, WriteOperation, WriteOutcome } from '../../core/protocol/operation.js';
 import type { RangePart } from '../../core/protocol/range-read.js';
@@ -16,22 +18,24 @@ import { firstRows } from './first-rows.js';
 
 type Group = Transaction;
 type Done = (outcome: WriteOutcome) => void;
-/** `done`: more can end at once. `later`: what has to end first is on its way. */
+/**
+ * Callback for one batch. `done`: retry immediately. `later`: wait for in-flight writes and retry next tick.
+ */
 type Ended = (progress: 'done' | 'later' | NotApplied) => void;
 
-/** After this it is refused: whoever asked may ask again. */
+/** Time limit for a cascade. After it, the request is rejected and the caller may retry. */
 const patienceMs = 5_000;
 const nothing = new Uint8Array(0);
 const plain = { contentType: '', value: nothing, by: 0, min: null, max: null };
 const consistency = 'linearizable' as const;
 
 export class TiedKeys {
-  /** Partitions in which nothing is tied. */
+  /** Partitions known to have no dependent keys. */
   private readonly free = new Set<number>();
   private tiesSeen = 0;
-  /** Keys that are being tied, by partition: no read shows them yet. */
+  /** Number of in-flight writes that create dependent keys, by partition. Reads do not see them yet. */
   private readonly inFlight = new Map<number, number>();
-  /** At the next tick. */
+  /** Retries to run on the next tick. */
   private waiting: (() => void)[] = [];
 
   constructor(
@@ -39,16 +43,16 @@ export class TiedKeys {
     private readonly clock: Clock,
   ) {}
 
-  /** Nothing is known of the partition any more. */
+  /** Discards the cached knowledge that a partition has no dependent keys. */
   forget(partition: number): void {
     this.free.delete(partition);
   }
 
-  /** A new primary looks once whether there are any. */
+  /** Checks whether a partition has any dependent keys. Called once after this worker becomes primary. */
   look(partition: number, epoch: number): void {
     if (this.inFlight.has(partition)) return;
     const seen = this.tiesSeen;
-    // Its own replica has all that was committed before it began to serve.
+    // An eventual read suffices: the primary has every entry committed before it started serving.
     const read = {
       range: allTies,
       consistency: 'eventual',
@@ -69,9 +73,9 @@ export class TiedKeys {
     for (const run of this.waiting.splice(0)) run();
   }
 
-  /** A deletion, or a transaction, as its primary. */
+  /** Submits a delete or transaction to the local primary, deleting dependent keys first if necessary. */
   write(partition: number, epoch: number, operation: WriteOperation, done: Done, giveUpAt = 0): void {
-    // Before it waits for its turn, and a deletion behind it: both are evaluated in this order.
+    // Record new dependents before the write is queued, because a later delete is evaluated after it.
     const ties = operation.type === 'transaction' && hasTies(operation);
     if (ties) {
       this.tiesSeen += 1;
@@ -102,7 +106,7 @@ export class TiedKeys {
     else this.inFlight.delete(partition);
   }
 
-  /** A group of them. */
+  /** Deletes one batch of the dependents of `owners`. */
   private endTied(partition: number, epoch: number, owners: readonly Owner[], done: Ended): void {
     const group: Group = { conditions: [], operations: [], reads: [] };
     const gather = ([owner, ...others]: readonly Owner[]): void => {
@@ -120,7 +124,7 @@ export class TiedKeys {
 
   private submit(partition: number, epoch: number, group: Group, done: Ended): void {
     const [first] = group.operations;
-    // What is tied now is not committed yet.
+    // The remaining dependents are not committed yet.
     if (first === undefined) return done('later');
     const operation: WriteOperation = {
       type: 'transaction',
@@ -133,7 +137,7 @@ export class TiedKeys {
     this.local.write(partition, epoch, operation, (outcome) => {
       if (outcome.type === 'notApplied') return done(outcome);
       if (outcome.type !== 'unknown') return done(outcome.type === 'applied' ? 'done' : 'later');
-      // Of what was asked for, that is certain.
+      // The batch's outcome is unknown, but the original request was definitely not applied.
       done({ type: 'notApplied', reason: 'unavailable', detail: outcome.reason });
     });
   }
@@ -143,7 +147,10 @@ function hasTies(operation: WriteOperation): boolean {
   return transactionOf(operation)?.operations.some(({ type }) => type === 'tie') === true;
 }
 
-/** All or nothing of it: if the owner has changed, or more was tied to it, it is looked at anew. */
+/**
+ * Adds the deletion of an owner's dependents to an atomic batch. The batch's conditions fail, causing a
+ * retry, if the owner has changed or has gained dependents.
+ */
 function addTies({ conditions, operations }: Group, owner: Owner, { rows, next }: RangePart): void {
   const { key, version, dueAt } = owner;
   const [mark, ...ties] = rows;

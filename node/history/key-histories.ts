@@ -1,6 +1,6 @@
 /**
- * What keys had before, for this worker's clients: asked from the primary, and, where that has forgotten it,
- * from the other voters, whose logs may reach further back.
+ * Coordinates version history reads for this worker's clients. Queries the primary first. If the primary has
+ * compacted the requested version, queries the other voters, whose logs may go back further.
  */
 import type { Limits } from '../../core/limits.js';
 import { historyAnswerCodec, historyQuestionCodec } from '../../core/protocol/history.js';
@@ -22,7 +22,7 @@ export interface KeyHistoriesOptions {
 }
 
 const historyKind = 'history';
-/** Of this worker's clients at once. */
+/** Maximum number of concurrent history reads from this worker's clients. */
 const inWorkMax = 64;
 const patienceMs = 2_000;
 const pauseMs = 50;
@@ -30,18 +30,18 @@ const pauseMs = 50;
 interface Asked {
   query: HistoryQuery;
   deadline: number;
-  /** Infinity while somebody is asked. */
+  /** Time of the next attempt, or Infinity while a request is in flight. */
   retryAt: number;
   detail: string;
   done: (result: HistoryResult) => void;
 }
 
-/** One after the other, until one knows. */
+/** One attempt, which queries `workers` in order until one has the result. */
 interface Round {
   partition: number;
   epoch: number;
   workers: readonly WorkerId[];
-  /** Who never had it, or has forgotten it. */
+  /** Number of workers that reported that the version is not in their log. */
   gone: number;
 }
 
@@ -64,7 +64,7 @@ export class KeyHistories {
     return this.open.size === 0;
   }
 
-  /** `done` is called once; before the call returns only for a refusal. */
+  /** Starts a history read. `done` is called exactly once, synchronously only if the read is rejected. */
   read(query: HistoryQuery, done: (result: HistoryResult) => void): void {
     if (this.open.size >= inWorkMax)
       return done({ type: 'notApplied', reason: 'overloaded', detail: 'too many read the history' });
@@ -100,7 +100,7 @@ export class KeyHistories {
     if (record === undefined || !canAsk(primary))
       return this.pause(asked, `the primary of partition ${partition} cannot be reached`);
     const others = record.voters.map((voter) => voter.id).filter((voter) => voter !== primary);
-    // Which versions there are is for the primary to say.
+    // Only the primary can list versions authoritatively. Any voter can serve a specific version.
     const workers = [primary, ...(asked.query.version === null ? [] : others.filter(canAsk))];
     this.askNext(asked, { partition, epoch: record.epoch, workers, gone: 0 }, 0);
   }

@@ -1,6 +1,6 @@
 /**
- * Answers what a key had before, from the log of this worker's replica: a single version, or the newest ones,
- * for which the log is looked through backwards, a stretch at a time.
+ * Reads a key's version history from the local replica's log: either one specific version, or the latest
+ * versions, found by scanning the log backward in chunks.
  */
 import { entryChanges } from '../../core/protocol/entry-changes.js';
 import type { EntryChange } from '../../core/protocol/entry-changes.js';
@@ -12,12 +12,12 @@ import type { LocalReplicas } from '../ports.js';
 
 export type HistoryDone = (answer: HistoryAnswer) => void;
 
-/** Entries that are looked at for one answer: the next question goes on. */
+/** Number of entries after which a scan stops. The next request continues from `nextSeq`. */
 const entriesMax = 16_384;
 const firstStretch = 64;
 const stretchMax = 1_024;
 const stretchBytesMax = 1024 * 1024;
-/** Of the values in one answer; one change is told at least. */
+/** Soft limit on the total size of values in one response. At least one change is always returned. */
 const valueBytesMax = 4 * 1024 * 1024;
 const noValue = new Uint8Array(0);
 const nothing: HistoryAnswer = { state: 'found', changes: [], nextSeq: 0, detail: '' };
@@ -26,7 +26,7 @@ export function lookBack(local: LocalReplicas, question: HistoryQuestion, done: 
   const { partition, epoch, version, throughSeq } = question;
   if (version !== null) return lookAt(local, question, version, done);
   if (throughSeq > 0) return new LookBack(local, question, throughSeq, done).step();
-  // All that was acknowledged before the question is looked at.
+  // Start at the commit position, to cover every write acknowledged before this request.
   local.readChanges(partition, epoch, { after: null, bytesMax: 0 }, (newest) => {
     if (newest.type !== 'found') return done(refused(newest.type === 'gone' ? 'it is gone' : newest.detail));
     new LookBack(local, question, newest.through.seq, done).step();
@@ -49,7 +49,7 @@ function lookAt(
     const [entry] = outcome.entries;
     if (entry !== undefined) return done({ ...nothing, changes: changesIn(entry, question, epoch) });
     if (seq <= outcome.lastSeq) return done({ ...nothing, state: 'gone' });
-    // It was never written, or not heard of yet: only who is still the primary can tell.
+    // The version either does not exist or has not reached this replica. Only a confirmed primary can decide.
     local.readChanges(partition, question.epoch, { after: null, bytesMax: 0 }, (newest) => {
       const isUnknown = newest.type === 'found' && newest.through.seq < seq;
       done(isUnknown ? nothing : refused('this replica has not come so far'));
@@ -66,7 +66,7 @@ class LookBack {
   constructor(
     private readonly local: LocalReplicas,
     private readonly question: HistoryQuestion,
-    /** What is behind this was looked at. */
+    /** Highest sequence number that has not been scanned yet. */
     private through: number,
     private readonly done: HistoryDone,
   ) {}

@@ -1,6 +1,7 @@
 /**
- * Tells other workers, and this one, what is committed in the partitions that this worker leads. A question
- * that finds nothing new waits for a while: whoever watches hears of a write as soon as it is committed.
+ * Serves committed changes from the partitions that this worker leads to local and remote change feeds.
+ * Requests are long polls: if there is nothing new, they wait, so that watchers are notified as soon as a
+ * write commits.
  */
 import type { ChangesOutcome, ChangesPart, ChangesQuestion } from '../../core/protocol/changes.js';
 import { logStart } from '../../core/protocol/changes.js';
@@ -16,7 +17,7 @@ interface Waiting {
   partitions: Map<number, ChangesQuestion['partitions'][number]>;
   bytesMax: number;
   giveUpAt: number;
-  /** Partitions in which something was committed since. */
+  /** Partitions that may have new commits since they were last read. */
   changed: Set<number>;
   /** The results so far. */
   parts: ChangesPart[];
@@ -29,18 +30,18 @@ interface Waiting {
 
 export class ChangeAnswers {
   private readonly waiting = new Set<Waiting>();
-  /** One for each partition, which its replica calls at the next commit. */
+  /** One callback per partition, which the replica invokes on the next commit. */
   private readonly alarms = new Map<number, () => void>();
   private isPlanned = false;
 
   constructor(
     private readonly local: LocalReplicas,
     private readonly clock: Clock,
-    /** Runs a function once, at the end of this turn of the event loop. */
+    /** Runs a function once, at the end of the current event loop iteration. */
     private readonly defer: (run: () => void) => void,
   ) {}
 
-  /** `done` is called once, perhaps before the call returns. */
+  /** Serves a long poll. `done` is called exactly once, possibly synchronously. */
   answer({ partitions, bytesMax, waitMs }: ChangesQuestion, done: PartsDone): void {
     const waiting: Waiting = {
       partitions: new Map(partitions.map((asked) => [asked.partition, asked])),
@@ -74,7 +75,7 @@ export class ChangeAnswers {
     if (this.waiting.delete(waiting)) waiting.done([...waiting.parts]);
   }
 
-  /** Reads the partitions that may have something new; waits on if none has. */
+  /** Reads the partitions that may have changed, and keeps waiting if there is nothing to return. */
   private look(waiting: Waiting): void {
     const { changed, parts } = waiting;
     waiting.changed = new Set();
@@ -91,7 +92,7 @@ export class ChangeAnswers {
       const asked = waiting.partitions.get(partition);
       if (asked === undefined) continue;
       waiting.reads += 1;
-      // Before it is read: what is committed from now on is told.
+      // Register before reading, so that no commit is missed.
       this.local.awaitCommit(partition, this.alarmOf(partition));
       const { epoch, after } = asked;
       if (after === null) waiting.confirmations += 1;
@@ -119,7 +120,7 @@ export class ChangeAnswers {
     return alarm;
   }
 
-  /** What one turn commits is told in one answer. */
+  /** Defers reading, so that all commits of one event loop iteration go into one response. */
   private plan(): void {
     if (this.isPlanned) return;
     this.isPlanned = true;
@@ -132,7 +133,10 @@ export class ChangeAnswers {
   }
 }
 
-/** Null if there is nothing to tell. `isFirst`: the position itself is what was asked for. */
+/**
+ * Converts a read outcome to a response part, or to null if there is nothing to report. `isFirst` means that
+ * the request asked for the current position, which is reported even without entries.
+ */
 function partOf(partition: number, outcome: ChangesOutcome, isFirst: boolean): ChangesPart | null {
   const nothing = { partition, entries: [], through: logStart, detail: '' };
   if (outcome.type === 'gone') return { ...nothing, state: 'gone' };

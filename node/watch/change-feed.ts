@@ -1,7 +1,7 @@
 /**
- * What is committed in the partitions that somebody watches here, asked from their primaries: one feed for
- * each partition, however many watch. It goes on from where it is, whoever is the primary next, so it has no
- * gap.
+ * Change feed: long-polls primaries for the committed entries of watched partitions. Keeps one position per
+ * partition, regardless of the number of watchers, and resumes from it after a primary change, so there are
+ * no gaps.
  */
 import { parseEntry } from '../../core/protocol/entry.js';
 import type { Checksum, Entry } from '../../core/protocol/entry.js';
@@ -18,7 +18,7 @@ import type { Clock, LocalReplicas } from '../ports.js';
 import type { ChangeAnswers } from './change-answers.js';
 
 export const changesKind = 'changes';
-/** A question that finds nothing new is answered after this. */
+/** Long-poll timeout: how long a primary holds a request that has no new changes. */
 const waitMs = 2_000;
 const answerMs = 1_500;
 const retryMs = 50;
@@ -31,23 +31,23 @@ export interface ChangeFeedOptions {
   isConnected: (peer: WorkerId) => boolean;
   questions: Questions;
   answers: ChangeAnswers;
-  /** Runs a function once, at the end of this turn of the event loop. */
+  /** Runs a function once, at the end of the current event loop iteration. */
   defer: (run: () => void) => void;
 }
 
 export interface FeedListener {
-  /** Entries that follow what came before, in order. `through`: all up to there was told. */
+  /** Receives the next entries of a partition, in order. The feed is complete up to `through`. */
   changes(partition: number, entries: readonly Entry[], through: Version): void;
-  /** What follows the position is not to be had any more. */
+  /** Called when the entries after the feed's position are no longer available. */
   gone(partition: number): void;
   /** Called before a request is sent to a primary. */
   sending?(): void;
 }
 
 interface Fed {
-  /** Null: from now on, wherever that is. */
+  /** Last delivered position, or null to start at the primary's current position. */
   position: Version | null;
-  /** The question that it is asked with; 0 for none. */
+  /** Number of the request in flight, or 0 if there is none. */
   question: number;
   askedWorker: WorkerId;
   retryAt: number;
@@ -66,7 +66,7 @@ export class ChangeFeed {
     private readonly listener: FeedListener,
   ) {}
 
-  /** Undefined if the partition is not fed; null while its position is not known yet. */
+  /** Returns a partition's position: undefined if it is not in the feed, null if not yet known. */
   positionOf(partition: number): Version | null | undefined {
     const fed = this.fed.get(partition);
     return fed === undefined ? undefined : fed.position;
@@ -96,7 +96,9 @@ export class ChangeFeed {
     this.plan();
   }
 
-  /** Primaries may be others now: those are asked at once. */
+  /**
+   * Immediately sends new requests for partitions whose primary has changed or that were waiting to retry.
+   */
   ringChanged(): void {
     const ring = this.options.local.ring();
     for (const [partition, fed] of this.fed) {
@@ -106,12 +108,12 @@ export class ChangeFeed {
     this.plan();
   }
 
-  /** To be called now and then: some may have to be asked again. */
+  /** Sends retries that are due. Must be called periodically. */
   tick(): void {
     if (this.fed.size > 0) this.ask();
   }
 
-  /** At the end of this turn, so that one question takes what one turn needs. */
+  /** Defers polling to the end of the event loop iteration, to batch partitions into one request. */
   private plan(): void {
     if (this.isPlanned) return;
     this.isPlanned = true;
@@ -121,7 +123,7 @@ export class ChangeFeed {
     });
   }
 
-  /** Asks for all partitions that nobody is asked for, one question for each primary. */
+  /** Polls all partitions that have no request in flight, with one request per primary. */
   private ask(): void {
     if (this.isPaused) return;
     for (const [worker, group] of this.groups()) this.askWorker(worker, group);
@@ -167,7 +169,7 @@ export class ChangeFeed {
     );
   }
 
-  /** `parts`: null if there was no answer. */
+  /** Handles a response. `parts` is null if the request failed. */
   private answered(number: number, asked: Group, parts: readonly ChangesPart[] | null): void {
     const now = this.options.clock.now();
     const askedFrom = new Map<number, Version | null>();
@@ -188,7 +190,7 @@ export class ChangeFeed {
     this.plan();
   }
 
-  /** `after`: the position that was asked from; null if it was the newest that was asked for. */
+  /** Applies one partition's result. `after` is the requested start position, or null for the latest. */
   private take(
     { partition, state, entries, through }: ChangesPart,
     after: Version | null,
@@ -202,12 +204,12 @@ export class ChangeFeed {
     }
     if (state === 'gone') return this.listener.gone(partition);
     const { position } = fed;
-    // Answers may come in any order, also to questions from before the partition was fed anew: what lies
-    // between would be left out, or told twice.
+    // Responses can arrive out of order, or belong to a request from before the feed was restarted. Ignore
+    // those that would cause a gap or duplicates.
     const isApart =
       position !== null && (after === null || after.seq > position.seq || through.seq <= position.seq);
     if (isApart && holds('feed-without-gaps')) return;
-    // What another primary has told already is left out.
+    // Drop entries that were already delivered, for example by a previous primary.
     const fresh = this.parsed(entries).filter(({ seq }) => position !== null && seq > position.seq);
     fed.position = through;
     this.listener.changes(partition, fresh, through);

@@ -1,4 +1,4 @@
-/** One change as those who watch are told of it. Many may be told of the same: it is written out once. */
+/** A change event for watchers. Caches its serialized forms, because many watchers may receive it. */
 import { Buffer } from 'node:buffer';
 import { entryChanges } from '../../core/protocol/entry-changes.js';
 import type { EntryChange } from '../../core/protocol/entry-changes.js';
@@ -13,9 +13,9 @@ export class Change {
 
   constructor(
     private readonly content: EntryChange,
-    /** Its time was over: nobody deleted it. */
+    /** Whether the key expired, as opposed to being explicitly deleted. */
     readonly isExpired = false,
-    /** A job that somebody holds from now on. */
+    /** Whether this change is a consumer claiming a job. */
     readonly isClaimed = false,
   ) {}
 
@@ -39,7 +39,7 @@ export class Change {
     return this.content.value;
   }
 
-  /** What `write` makes of it, made once for each form. */
+  /** Returns the change serialized by `write`, cached by the format name `form`. */
   as(form: string, write: (change: Change) => string): Buffer {
     let bytes = this.written.get(form);
     if (bytes === undefined) {
@@ -50,7 +50,7 @@ export class Change {
   }
 }
 
-/** Those for which `isWanted` holds, by the text of their keys. */
+/** Extracts the changes in a log entry whose keys match `isWanted`, excluding internal keys. */
 export function changesIn(entry: Entry, isWanted: (key: string) => boolean): Change[] {
   const isShown = ({ key }: EntryChange) => !isHidden(keyText(key)) && isWanted(keyText(key));
   const changes = entryChanges(entry);
@@ -63,7 +63,7 @@ export function changesIn(entry: Entry, isWanted: (key: string) => boolean): Cha
   return changes.filter(isShown).map((change) => new Change(change, hasEnded(change), isClaimed(change)));
 }
 
-/** Whether the next one belongs to the same transaction. */
+/** Returns whether the change after index `at` belongs to the same transaction. */
 export function hasMore(changes: readonly Change[], at: number): boolean {
   const [version, next] = [changes[at]?.version, changes[at + 1]?.version];
   return version !== undefined && next?.seq === version.seq && next.epoch === version.epoch;

@@ -1,25 +1,28 @@
 /**
- * Where a watch is, as a text that its client brings back: the position in each partition that it watches. No
- * worker and no ring is named in it, so it is good at any worker, and after any move.
+ * Watch cursors: opaque resume tokens that encode a log position per watched partition. A cursor references
+ * no worker or ring, so it is valid on any worker and after partitions move.
  *
- *   1.<base64url: cluster, partition count, whether all are watched, how many follow, then of each: how far
- *     its number is from the one before, how far its epoch is, its seq>
+ *   1.<base64url of varints: cluster ID hash, partition count, all-partitions flag, entry count, then per
+ *     entry: partition delta, zigzag epoch delta, seq>
  *
- * Of a watch of all partitions, those that are still empty are left out.
+ * When all partitions are watched, empty ones are omitted.
  */
 import { Buffer } from 'node:buffer';
 import { logStart } from '../../core/protocol/changes.js';
 import { hashBytes } from '../../core/ring/hash.js';
 import type { Version } from '../../core/protocol/operation.js';
 
+/** Log position by partition. */
 export type Positions = ReadonlyMap<number, Version>;
 
 const form = '1.';
-/** Seven bits in each byte, the lowest first; the highest bit says that another follows. */
+/**
+ * Varint base (LEB128): seven bits per byte, least significant first, with the high bit as continuation flag.
+ */
 const base = 128;
 const partitionsMax = 65_536;
 
-/** The newest one: thousands that watch alike share their positions, and it is written once for all. */
+/** The last encoded cursor. Identical watches share a positions object, so it is encoded once for all. */
 let newest = { clusterId: '', partitionCount: 0, positions: new Map() as Positions, text: '' };
 
 export function formatCursor(clusterId: string, partitionCount: number, positions: Positions): string {
@@ -54,8 +57,10 @@ function write(clusterId: string, partitionCount: number, positions: Positions):
 }
 
 /**
- * Null if it is none, or was cut short. `elsewhere`: it is of another store, as that from whose backup this
- * one was made.
+ * Decodes a cursor.
+ *
+ * @returns The positions, null if the cursor is malformed or truncated, or `elsewhere` if it belongs to
+ *   another cluster, such as the one whose backup this cluster was restored from.
  */
 export function parseCursor(
   text: string,
@@ -97,7 +102,7 @@ function isPosition({ epoch, seq }: Version): boolean {
   return Number.isSafeInteger(epoch) && epoch >= 0 && Number.isSafeInteger(seq);
 }
 
-/** Tells clusters apart, without naming them. */
+/** Hashes the cluster ID, to distinguish clusters without including the ID in the cursor. */
 function markOf(clusterId: string): number {
   return hashBytes(Buffer.from(clusterId)).high;
 }

@@ -1,8 +1,8 @@
 /**
- * One client that watches. In each partition it either follows the feed that all share, or is behind it: then
- * it has a position of its own, and reads on from there until it has reached the others.
+ * One client's watch. In each partition it either follows the shared feed, or is behind and catches up from
+ * its own position through a private feed.
  *
- *   behind --position reaches the feed's--> following --its client is slow, or it has yet to begin--> behind
+ *   behind --reaches the shared position--> following --client applies backpressure--> behind
  */
 import type { Version } from '../../core/protocol/operation.js';
 import type { Entry } from '../../core/protocol/entry.js';
@@ -14,11 +14,14 @@ import type { ChangeFeedOptions } from './change-feed.js';
 import type { Positions } from './cursor.js';
 import type { Watch, WatchRequest, WatchSink } from '../ports.js';
 
-/** What subscriptions need of the feed that they share. */
+/** The operations that subscriptions require from the shared feed. */
 export interface SharedFeed {
   /** Returns the position of the shared feed, whose latest changes may still be queued; null if unknown. */
   positionOf(partition: number): Version | null;
-  /** Of those that are known; the same object for all who ask for the same list, until one moves on. */
+  /**
+   * Returns the known positions of `partitions`. Calls with the same array share one result until a position
+   * advances.
+   */
   positionsOf(partitions: readonly number[]): Positions;
   leave(subscription: Subscription): void;
   /** The current confirmation round; see `FeedFreshness`. */
@@ -37,10 +40,12 @@ export interface SharedFeed {
 }
 
 export class Subscription implements Watch {
-  /** Its own positions, where it does not follow; null: wherever the feed begins. */
+  /** Own positions in partitions where it is behind. Null means starting wherever the shared feed starts. */
   private readonly behind = new Map<number, Version | null>();
   private readonly ownFeed: ChangeFeed;
-  /** Beyond the feed that it follows, as a cursor from another worker may be: it knows these already. */
+  /**
+   * Positions ahead of the shared feed, as in a cursor from another worker. Changes up to them are skipped.
+   */
   private readonly known = new Map<number, Version>();
   private isPaused = false;
   private isLive = false;
@@ -79,9 +84,9 @@ export class Subscription implements Watch {
     return !this.behind.has(partition) && !this.isOver;
   }
 
-  /** By the shared feed, in a partition that it follows. */
+  /** Receives changes from the shared feed for a partition that this subscription follows. */
   take(partition: number, changes: readonly Change[]): void {
-    // Committed before it began.
+    // These changes were committed before the watch started.
     if (!this.hasBegun && this.request.since === null) return;
     const known = this.known.get(partition);
     const fresh = known === undefined ? changes : this.withoutKnown(partition, changes, known);
@@ -93,19 +98,20 @@ export class Subscription implements Watch {
     const [first] = fresh;
     if (first === undefined) return fresh;
     this.known.delete(partition);
-    // Another epoch has written there: what was known was taken back, as when a store is restored.
+    // A later epoch reused this sequence number, so the client saw history that was rolled back, as in a
+    // restore.
     if (first.version.seq <= known.seq) this.gone();
     return fresh;
   }
 
-  /** The shared feed has its first position in this partition. */
+  /** Called when the shared feed obtains its initial position in a partition. */
   feedBegan(partition: number): void {
     if (this.isPaused || !this.behind.has(partition)) return;
     this.tryToFollow(partition);
     this.tellIfLive();
   }
 
-  /** The client can take more. */
+  /** Resumes delivery after backpressure. */
   resume(): void {
     if (!this.isPaused || this.isOver) return;
     this.isPaused = false;
@@ -177,7 +183,8 @@ export class Subscription implements Watch {
       if (this.ownFeed.positionOf(partition) === undefined) this.ownFeed.add(partition, position);
       return;
     }
-    // A log's epochs only grow: one that is written further on in an earlier epoch is another log.
+    // Epochs never decrease in a log, so a position at or past the feed's with an older epoch is from another
+    // log.
     if (position !== null && position.epoch < shared.epoch) return this.gone();
     this.behind.delete(partition);
     this.ownFeed.remove(partition);
@@ -187,7 +194,7 @@ export class Subscription implements Watch {
   private caughtUp(partition: number, entries: readonly Entry[], through: Version): void {
     if (this.isPaused || this.isOver) return;
     const shared = this.shared.positionOf(partition);
-    // No further than the others: what follows they are told together.
+    // Stop at the shared feed's position. Later changes arrive through the shared feed.
     const isAhead = shared !== null && through.seq > shared.seq;
     const taken = isAhead ? entries.filter(({ seq }) => seq <= shared.seq) : entries;
     this.behind.set(partition, isAhead ? shared : through);

@@ -1,7 +1,7 @@
 /**
- * All who watch at this worker. They share one feed for each partition, and a change is looked up and
- * written out once, however many are told of it. Ten thousand are told some at a time, so that writes go on
- * meanwhile.
+ * Manages all watchers on this worker. They share one feed per partition, and each change is matched and
+ * serialized once regardless of the number of recipients. Large fan-outs are spread over event loop
+ * iterations so that they do not block writes.
  */
 import { keyText } from '../../core/protocol/entry.js';
 import type { Entry } from '../../core/protocol/entry.js';
@@ -18,13 +18,13 @@ import type { WatchRequest, WatchSink } from '../ports.js';
 import type { SharedFeed } from './subscription.js';
 import { WatchIndex } from './watch-index.js';
 
-/** To send so much takes as long as to send anything. */
+/** Number of value bytes that cost as much to send as the fixed overhead of one delivery. */
 const bytesOfOne = 16 * 1024;
 /** Approximate memory overhead of a queued part. */
 const partOverheadBytes = 1024;
 /**
- * A feed outlives its last watcher by this: a client that polls is soon back. Else each poll would leave
- * questions behind at other workers, which take only so many.
+ * How long a feed is kept after its last watcher leaves, because polling clients return soon. Otherwise each
+ * poll would leave requests pending on other workers, which limit their number.
  */
 const unwatchedMs = 5_000;
 
@@ -52,12 +52,12 @@ export class WatchHub implements SharedFeed {
   private readonly unconfirmed = new Set<Subscription>();
   private readonly index = new WatchIndex<Subscription>();
   private readonly subscriptions = new Set<Subscription>();
-  /** By partition: how many watch it, and up to where they were told. */
+  /** Watcher count by partition. `positions` holds the shared feed's position in each. */
   private readonly watchers = new Map<number, number>();
-  /** Since when nobody has watched a partition that is still fed. */
+  /** Time at which the last watcher left, for partitions whose feed is still running. */
   private readonly unwatched = new Map<number, number>();
   private readonly positions = new Map<number, Version>();
-  /** What {@link positionsOf} was asked for last; null once a position has changed. */
+  /** Cached result of the last {@link positionsOf} call. Null after any position changes. */
   private newest: { partitions: readonly number[]; positions: Positions } | null = null;
   private parts: Part[] = [];
   private queuedBytes = 0;
@@ -78,7 +78,7 @@ export class WatchHub implements SharedFeed {
     return this.subscriptions.size;
   }
 
-  /** Whoever calls starts it. */
+  /** Registers a subscription. The caller must call its `start` method. */
   watch(request: WatchRequest, sink: WatchSink): Subscription {
     const subscription = new Subscription(request, sink, this, this.options);
     this.subscriptions.add(subscription);
@@ -171,7 +171,7 @@ export class WatchHub implements SharedFeed {
     }
   }
 
-  /** What was heard of it and not told yet says nothing of where its feed begins next. */
+  /** Discards a partition's position and queued changes, which do not apply to a restarted feed. */
   private forget(partition: number): void {
     this.positions.delete(partition);
     this.newest = null;
@@ -196,15 +196,18 @@ export class WatchHub implements SharedFeed {
     if (silent.length > 0) this.endThoseOf(silent);
   }
 
-  /** Their clients come back to another worker; who watches other partitions alone goes on here. */
+  /**
+   * Closes the subscriptions that include a stale partition, so that their clients reconnect to another
+   * worker.
+   */
   private endThoseOf(silent: readonly number[]): void {
     for (const subscription of [...this.subscriptions])
       if (silent.some((partition) => subscription.request.partitions.includes(partition))) subscription.end();
   }
 
-  /** The feed itself cannot go on where it was: whoever follows it has missed something. */
+  /** Handles a feed that cannot resume from its position. All of its subscriptions have missed changes. */
   private lost(partition: number): void {
-    // It begins anew, also if some of them come back at once, so that it is never without watchers.
+    // Restart the feed first, because a client may resubscribe immediately and expects it to be running.
     this.forget(partition);
     this.startFeed(partition);
     for (const subscription of [...this.subscriptions])

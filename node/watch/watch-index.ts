@@ -1,6 +1,6 @@
-/** Who watches a key: found by the key itself and by its beginnings, however many watch others. */
+/** Index from exact keys and prefixes to their watchers. Lookups do not scan unrelated watchers. */
 
-/** One key, or all that begin so, as the text of its bytes. */
+/** A watched key or prefix. `text` is the string form of its bytes. */
 export interface Watched {
   text: string;
   isPrefix: boolean;
@@ -8,7 +8,7 @@ export interface Watched {
 
 export class WatchIndex<Watcher> {
   private readonly byKey = new Map<string, Set<Watcher>>();
-  /** By the length of the prefix. */
+  /** Prefix watchers, grouped by prefix length. */
   private readonly byPrefix = new Map<number, Map<string, Set<Watcher>>>();
 
   add({ text, isPrefix }: Watched, watcher: Watcher): void {
@@ -26,7 +26,7 @@ export class WatchIndex<Watcher> {
     if (isPrefix && texts.size === 0) this.byPrefix.delete(text.length);
   }
 
-  /** May name one twice that watches in two ways. */
+  /** Yields the watchers of `key`. A watcher is yielded once per matching key or prefix. */
   *of(key: string): Generator<Watcher> {
     yield* this.byKey.get(key) ?? [];
     for (const [length, texts] of this.byPrefix)

@@ -1,4 +1,6 @@
-/** Watching, put together: who watches here, and what other workers ask of this one for it. */
+/**
+ * Entry point of the watch subsystem. Wires up local watchers and serves change requests from other workers.
+ */
 import { changesAnswerCodec, changesQuestionCodec } from '../../core/protocol/changes.js';
 import { decode, encode } from '../../core/protocol/wire.js';
 import type { Watch, WatchRequest, WatchSink } from '../ports.js';

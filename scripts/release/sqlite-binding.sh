@@ -1,6 +1,6 @@
 #!/bin/sh
-# Compiles the SQLite binding for the processor that an image is for. Where that is another than this machine's, it is
-# cross-compiled: all else in the image is JavaScript, so nothing has to be emulated.
+# Compiles the SQLite binding for the target architecture of an image, cross-compiling if it differs from the
+# host. The rest of the image is JavaScript, so no emulation is needed.
 #   sqlite-binding.sh [amd64|arm64]
 set -eu
 own=$(dpkg --print-architecture)
