@@ -2,7 +2,6 @@
 // not check types; `npm run check` does.
 import {
   existsSync,
-  mkdirSync,
   readdirSync,
   readFileSync,
   rmSync,
@@ -11,6 +10,7 @@ import {
   writeFileSync,
 } from 'node:fs';
 import path from 'node:path';
+import { isBuildUnfinished, withBuildLock } from './build-lock.mjs';
 import { buildClientPackage, clientPackageIsStale } from './client-package.mjs';
 
 /** A change to one of these files invalidates every output file. */
@@ -20,19 +20,26 @@ const sourceFile = /(?<!\.test|\.d)\.tsx?$/;
 /** The modification time of this file is the start of the last successful build. */
 const stampFile = 'dist/.built';
 
-/** Returns whether a source file was added, changed or removed since the last successful build. */
+/** Returns whether the output is incomplete, or a source file was added, changed or removed since it was built. */
 export function isStale(root) {
   const { changed, orphans } = planBuild(root);
-  return changed.length > 0 || orphans.length > 0;
+  return changed.length > 0 || orphans.length > 0 || clientPackageIsStale(root) || isBuildUnfinished(root);
 }
 
 /**
- * Updates dist/ and the client package. Only changed source files are transpiled.
+ * Updates dist/ and the client package. Only changed source files are transpiled, except after an interrupted
+ * build. Waits if another process is building.
  *
  * @param root - The root directory of the repository.
  * @throws Error with the compiler's messages if a source file has a syntax error.
  */
 export async function buildIfStale(root) {
+  if (!isStale(root)) return;
+  const invalidate = () => rmSync(path.join(root, stampFile), { force: true });
+  await withBuildLock(root, () => buildChanges(root), invalidate);
+}
+
+async function buildChanges(root) {
   const startedAt = new Date();
   const { changed, orphans } = planBuild(root);
   const rebuildsClient = [...changed, ...orphans].some((file) => /^(dist\/)?client\//.test(file));
@@ -44,7 +51,6 @@ export async function buildIfStale(root) {
     (rebuildsClient || clientPackageIsStale(root)) && buildClientPackage(root),
   ]);
   if (changed.length === 0) return;
-  mkdirSync(path.join(root, 'dist'), { recursive: true });
   writeFileSync(path.join(root, stampFile), '');
   utimesSync(path.join(root, stampFile), startedAt, startedAt);
 }

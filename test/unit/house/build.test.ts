@@ -1,5 +1,6 @@
 /** Tests the incremental build behind `npm start` on a minimal repository. */
-import { execFileSync } from 'node:child_process';
+import { execFileSync, spawn, spawnSync } from 'node:child_process';
+import { once } from 'node:events';
 import {
   existsSync,
   mkdirSync,
@@ -26,9 +27,17 @@ function write(name: string, text: string): void {
   writeFileSync(inRoot(name), text);
 }
 
+/** Returns the Node.js arguments for a build that prints a line once it has started. */
+function buildArguments(): string[] {
+  const code = `
+    const building = (await import(${JSON.stringify(script)})).buildIfStale(${JSON.stringify(root)});
+    console.log('started');
+    await building;`;
+  return ['--input-type=module', '--eval', code];
+}
+
 function build(): void {
-  const code = `await (await import(${JSON.stringify(script)})).buildIfStale(${JSON.stringify(root)})`;
-  execFileSync(process.execPath, ['--input-type=module', '--eval', code], { stdio: 'pipe' });
+  execFileSync(process.execPath, buildArguments(), { stdio: 'pipe' });
 }
 
 beforeEach(() => {
@@ -73,6 +82,27 @@ it.each([
 ])('is stale after %s', (_case, change) => {
   change();
   expect(isStale(root)).toBe(true);
+});
+
+it('changes nothing until a concurrent build has finished', async () => {
+  write('dist/.building', String(process.pid));
+  rmSync(inRoot('core/ring.ts'));
+  const child = spawn(process.execPath, buildArguments());
+  const exited = once(child, 'exit');
+  await once(child.stdout, 'data');
+  const hasWaited = existsSync(inRoot('dist/core/ring.js'));
+  rmSync(inRoot('dist/.building'));
+  expect(await exited).toEqual([0, null]);
+  expect([hasWaited, existsSync(inRoot('dist/core/ring.js'))]).toEqual([true, false]);
+});
+
+it('replaces the truncated output of an interrupted build', () => {
+  write('dist/.building', String(spawnSync(process.execPath, ['--version']).pid));
+  write('dist/core/ring.js', 'export con');
+  expect(isStale(root)).toBe(true);
+  build();
+  expect(readFileSync(inRoot('dist/core/ring.js'), 'utf8')).toContain('ring = 2');
+  expect(isStale(root)).toBe(false);
 });
 
 it('reports a syntax error with its location and stays stale', () => {
