@@ -14,6 +14,7 @@ import {
 } from '@kvorum/client';
 import type { Collection, Fetch } from '@kvorum/client';
 import { MemoryStore } from '@kvorum/client/testing';
+import { until } from '../support/until.js';
 import { hostileServer, manners } from './hostile-server.js';
 import type { HostileServer } from './hostile-server.js';
 
@@ -169,11 +170,12 @@ describe('a call', () => {
   });
 
   it('ends when its signal says so', async () => {
-    const { url } = await start('is silent');
+    const { url, requests } = await start('is silent');
     const controller = new AbortController();
     const call = connect(url).put('key', 'value', { signal: controller.signal });
     const reason = new Error('enough');
-    setTimeout(() => controller.abort(reason), 100);
+    await until(() => requests() > 0);
+    controller.abort(reason);
     await expect(call).rejects.toBe(reason);
   });
 });

@@ -167,8 +167,13 @@ const watches: ClientCase[] = [
     async run(kv) {
       const controller = new AbortController();
       const reason = new Error('enough');
-      const telling = throws(Error, () => told(watch(kv, { signal: controller.signal }), () => false));
-      setTimeout(() => controller.abort(reason), 100);
+      const changes = watch(kv, { initial: true, signal: controller.signal });
+      let isLive = false;
+      const telling = throws(Error, async () => {
+        for await (const change of changes) isLive ||= change.type === 'live';
+      });
+      await until(() => isLive);
+      controller.abort(reason);
       equal((await telling) === reason, true);
     },
   },
@@ -314,9 +319,9 @@ const locks: ClientCase[] = [
       await kv.put('replaced', '2');
       await kv.put('counted', '1', { ttl: 0.5 });
       await increment(kv, 'counted');
-      await new Promise((resolve) => setTimeout(resolve, 1_000));
+      // The first TTL of `replaced` would have ended before that of `counted`.
+      await until(() => isAbsent(kv, 'counted'));
       equal((await kv.get('replaced'))?.value, '2');
-      equal((await kv.get('counted'))?.value, undefined);
       equal((await kv.get('session'))?.value, 'ada');
     },
   },

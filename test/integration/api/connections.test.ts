@@ -3,6 +3,7 @@
  * shutdown.
  */
 import { afterEach, beforeEach, describe, expect, it } from '@jest/globals';
+import { until } from '../../support/until.js';
 import { RunningApi } from './running-api.js';
 
 let api: RunningApi;
@@ -72,10 +73,10 @@ describe('a single connection', () => {
 
   it('does not start a pipelined request before the previous one has a response', async () => {
     api.store.held = [];
-    const connection = api.connect();
-    connection.send(put('/v1/kv/a', 'one') + put('/v1/kv/a', 'two') + get('/v1/kv/a', last));
-    while (api.store.writes.length === 0) await new Promise((resolve) => setImmediate(resolve));
-    await new Promise((resolve) => setTimeout(resolve, 20));
+    const { connection, serverSocket } = await api.accept();
+    const requests = put('/v1/kv/a', 'one') + put('/v1/kv/a', 'two') + get('/v1/kv/a', last);
+    connection.send(requests);
+    await until(() => serverSocket.bytesRead === requests.length && api.store.writes.length > 0);
     expect(api.store.writes).toHaveLength(1);
     api.store.release();
     expect(bodies(await connection.untilClosed())[2]).toBe('two');
@@ -161,11 +162,12 @@ describe('concurrent connections', () => {
 
   it('release their memory when the client disconnects during an upload', async () => {
     for (let round = 0; round < 5; round += 1) {
-      const gone = api.connect();
-      gone.send(put('/v1/kv/gone', 'x'.repeat(150_000)).slice(0, -10));
-      await new Promise((resolve) => setTimeout(resolve, 20));
-      gone.socket.destroy();
-      await gone.untilClosed();
+      const { connection, serverSocket } = await api.accept();
+      const partial = put('/v1/kv/gone', 'x'.repeat(150_000)).slice(0, -10);
+      connection.send(partial);
+      await until(() => serverSocket.bytesRead === partial.length);
+      connection.socket.destroy();
+      await until(() => serverSocket.closed);
     }
     const arrives = async () => (await api.put('b', 'y'.repeat(100_000))).ok;
     while (!(await arrives())) await new Promise((resolve) => setTimeout(resolve, 5));
@@ -181,10 +183,9 @@ describe('at the connection limit', () => {
   });
 
   it('evicts the longest-idle connection, and serves probes', async () => {
-    const idle = Array.from({ length: connectionsMax }, () => api.connect());
+    const idle = [];
+    while (idle.length < connectionsMax) idle.push((await api.accept()).connection);
     const [first, second] = idle;
-    await Promise.all(idle.map(({ socket }) => new Promise((resolve) => socket.once('connect', resolve))));
-    await new Promise((resolve) => setTimeout(resolve, 20));
     first?.send(put('/v1/kv/a', 'one'));
     await first?.untilReceived('201 Created');
     expect((await api.fetch('/livez')).status).toBe(200);
@@ -209,11 +210,12 @@ describe('slow clients', () => {
   it('receive large values intact when they resume reading', async () => {
     const value = 'v'.repeat(150_000);
     await api.put('big', value);
-    const connection = api.connect();
+    const { connection, serverSocket } = await api.accept();
     connection.socket.pause();
     for (let count = 0; count < 50; count += 1) connection.send(get('/v1/kv/big'));
     connection.send(get('/v1/kv/big', last));
-    await new Promise((resolve) => setTimeout(resolve, 50));
+    // The server is blocked, unless the kernel buffers all responses.
+    await until(() => serverSocket.writableLength > 0 || serverSocket.writableEnded);
     connection.socket.resume();
     const received = bodies(await connection.untilClosed());
     expect(received.map((body) => body === value)).toEqual(Array<boolean>(51).fill(true));
@@ -226,18 +228,19 @@ describe('slow clients', () => {
     api = await new RunningApi({ valueBytesMax }, { bounds: { lingerMs: 100 } }).start();
     const value = 'v'.repeat(valueBytesMax);
     await api.put('bigger', value);
-    const asked = [last, ''].map((fields) => {
-      const connection = api.connect();
+    const paused = [];
+    for (const fields of [last, '']) {
+      const { connection, serverSocket } = await api.accept();
       connection.socket.pause();
       connection.send(get('/v1/kv/bigger', fields));
-      return connection;
-    });
-    await new Promise((resolve) => setTimeout(resolve, 50));
+      await until(() => serverSocket.bytesWritten > 0);
+      paused.push(connection);
+    }
     const closed = api.api.close(20_000);
     // Longer than the linger time of a closing connection.
     await new Promise((resolve) => setTimeout(resolve, 500));
-    for (const connection of asked) connection.socket.resume();
-    for (const connection of asked) {
+    for (const connection of paused) connection.socket.resume();
+    for (const connection of paused) {
       const received = bodies(await connection.untilClosed());
       expect(received).toHaveLength(1);
       expect(received.every((body) => body === value)).toBe(true);

@@ -8,6 +8,7 @@ import { dataRoutes } from '../../../node/api/data-routes.js';
 import type { DataRoute } from '../../../node/api/data-routes.js';
 import type { Endpoint } from '../../../node/api/endpoint.js';
 import type { ReplyOutput, ReplySource } from '../../../platform/http/reply.js';
+import { until } from '../../support/until.js';
 import { RunningApi } from './running-api.js';
 
 /** Endpoint that echoes the request body. */
@@ -62,10 +63,6 @@ beforeEach(() => {
 });
 
 const get = (version: string) => `GET /v1/watch HTTP/${version}\r\nHost: x\r\n\r\n`;
-
-async function until(condition: () => boolean): Promise<void> {
-  while (!condition()) await new Promise((resolve) => setTimeout(resolve, 5));
-}
 
 it('enforces the body limit, the methods and the exact path of a route', async () => {
   const ask = (method: string, body: string | null) => api.fetch('/v1/echo', { method, body });

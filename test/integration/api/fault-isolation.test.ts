@@ -15,6 +15,7 @@ import { SignedTokens } from '../../../platform/access/signed-tokens.js';
 import { BrowserGuard } from '../../../platform/http/browser-guard.js';
 import { Metrics } from '../../../platform/metrics/metrics.js';
 import { TokenMaker } from '../../support/token-maker.js';
+import { until } from '../../support/until.js';
 import { RunningApi } from './running-api.js';
 
 const everything: Grant = {
@@ -69,10 +70,6 @@ function plant([owner, name]: Method, error: Error) {
 
 async function exceptionCount(): Promise<number> {
   return Number(/^kvorum_request_exceptions_total (\d+)$/m.exec(await metrics.text())?.[1]);
-}
-
-async function until(condition: () => boolean): Promise<void> {
-  while (!condition()) await new Promise((resolve) => setTimeout(resolve, 2));
 }
 
 async function expectTermination(): Promise<void> {

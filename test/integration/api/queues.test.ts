@@ -1,6 +1,6 @@
 /** Tests job queues over real sockets. Responses are validated against the OpenAPI specification. */
 import { afterAll, beforeAll, beforeEach, describe, expect, it, jest } from '@jest/globals';
-import { connect } from 'node:net';
+import { once } from 'node:events';
 import { Change } from '../../../node/watch/change.js';
 import { checkReply, kvPath, problemIn } from './contract.js';
 import type { MemoryStore } from './memory-store.js';
@@ -311,11 +311,11 @@ describe('a blocking claim', () => {
   });
 
   it('claims no job for a client that has disconnected', async () => {
-    const socket = connect(api.port, '127.0.0.1');
-    socket.write('POST /v1/claim?prefix={jobs}/&wait=60 HTTP/1.1\r\nHost: localhost\r\n\r\n');
+    const { connection, serverSocket } = await api.accept();
+    connection.send('POST /v1/claim?prefix={jobs}/&wait=60 HTTP/1.1\r\nHost: localhost\r\n\r\n');
     const watch = await watching();
-    socket.on('data', () => undefined).end();
-    await new Promise((resolve) => setTimeout(resolve, 50));
+    connection.socket.end();
+    await once(serverSocket, 'end');
     await append('a');
     const asked = api.store.writes.length;
     watch.sink.changes([appended()]);

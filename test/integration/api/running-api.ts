@@ -1,4 +1,5 @@
 /** Runs the HTTP API on an in-memory store and an ephemeral port, with helpers for fetch and raw sockets. */
+import { once } from 'node:events';
 import { connect } from 'node:net';
 import type { AddressInfo, Socket } from 'node:net';
 import { tmpdir } from 'node:os';
@@ -95,6 +96,13 @@ export class RunningApi {
 
   connect(): RawConnection {
     return new RawConnection(connect(this.port, '127.0.0.1'));
+  }
+
+  /** Opens a connection and resolves to both of its ends once the server has accepted it. */
+  async accept(): Promise<{ connection: RawConnection; serverSocket: Socket }> {
+    const connection = this.connect();
+    const [serverSocket] = (await once(this.api.server, 'connection')) as [Socket];
+    return { connection, serverSocket };
   }
 
   /** Sends raw bytes on a new connection, and returns everything received until the server closes it. */

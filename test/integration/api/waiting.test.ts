@@ -3,7 +3,7 @@
  * hand.
  */
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from '@jest/globals';
-import { connect } from 'node:net';
+import { once } from 'node:events';
 import { checkReply, problemIn } from './contract.js';
 import type { MemoryStore } from './memory-store.js';
 import { RunningApi } from './running-api.js';
@@ -91,16 +91,15 @@ describe('a blocking lock acquisition', () => {
   it('does not acquire the lock for a client that has disconnected', async () => {
     await api.put('lock', 'other');
     api.store.writes.length = 0;
-    const socket = connect(api.port, '127.0.0.1');
+    const { connection, serverSocket } = await api.accept();
     const head = 'PUT /v1/kv/lock?ttl=15&wait=60 HTTP/1.1\r\nHost: localhost\r\nIf-None-Match: *\r\n';
-    socket.write(`${head}Content-Length: 2\r\n\r\nme`);
+    connection.send(`${head}Content-Length: 2\r\n\r\nme`);
     const watch = await watching();
-    const closed = new Promise((resolve) => socket.once('close', resolve));
-    socket.on('data', () => undefined).end();
-    await new Promise((resolve) => setTimeout(resolve, 50));
+    connection.socket.end();
+    await once(serverSocket, 'end');
     api.store.rows.delete('lock');
     watch.sink.changes([]);
-    await closed;
+    await connection.untilClosed();
     expect(watch.isStopped).toBe(true);
     expect(api.store.writes).toHaveLength(1);
     expect(api.store.rows.has('lock')).toBe(false);
