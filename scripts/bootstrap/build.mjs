@@ -1,14 +1,6 @@
 // Transpiles the TypeScript sources to dist/ with esbuild, one output file per source file. The build does
 // not check types; `npm run check` does.
-import {
-  existsSync,
-  readdirSync,
-  readFileSync,
-  rmSync,
-  statSync,
-  utimesSync,
-  writeFileSync,
-} from 'node:fs';
+import { existsSync, readdirSync, readFileSync, rmSync, statSync, utimesSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { isBuildUnfinished, withBuildLock } from './build-lock.mjs';
 import { buildClientPackage, clientPackageIsStale } from './client-package.mjs';
