@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { existsSync } from 'node:fs';
 import path from 'node:path';
 import { createInterface } from 'node:readline';
-import { UnavailableError } from '../client/index.js';
+import { inspect, InvalidRequestError, UnavailableError } from '../client/index.js';
 import type { Collection, ExpiryOptions, Undone } from '../client/index.js';
 import { runningClusterId } from './backup-command.js';
 import { UsageError } from './exit-codes.js';
@@ -19,6 +19,8 @@ export interface ArchivedVersion {
   time: string;
   /** Of the one that was asked for by its version. */
   valueBase64?: string;
+  /** Whether that version had a TTL or an owner. */
+  expiring?: boolean;
 }
 
 const program = path.resolve(import.meta.dirname, '../node/backup/history-program.js');
@@ -73,14 +75,18 @@ export async function putBack(
   expiry: ExpiryOptions = {},
 ): Promise<Undone> {
   const store = storeFor(found.type);
-  const current = await store.get(key);
+  const current = await inspect(store, key);
   if (found.deleted) {
     const condition = current === undefined ? {} : { ifMatch: current.version };
     const receipt = current === undefined ? undefined : await store.delete(key, condition);
     return { key, version: receipt?.version ?? found.version, restored: undefined };
   }
   const condition = current === undefined ? { ifAbsent: true } : { ifMatch: current.version };
-  const isKept = current !== undefined && expiry.ttl === undefined && expiry.with === undefined;
+  const isKept = found.expiring === true && expiry.ttl === undefined && expiry.with === undefined;
+  if (isKept && current?.expiresIn === undefined) {
+    const message = `The earlier value of ${JSON.stringify(key)} had a TTL or an owner: specify --ttl or --with to restore it`;
+    throw new InvalidRequestError(message, { code: 'expiry-required', applied: 'nothing' });
+  }
   const value = new Uint8Array(Buffer.from(found.valueBase64 ?? '', 'base64'));
   const { version } = await store.put(key, value, { ...condition, ...(isKept ? { ttl: 'keep' } : expiry) });
   return { key, version, restored: found.version };

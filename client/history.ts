@@ -59,9 +59,9 @@ export async function* history(
 /**
  * Reverts the latest change of a key, which can be a deletion. A second call reverts the first.
  *
- * The key keeps its current TTL or owner unless `options` specifies an expiry. If the restored version had an
- * expiry and the key no longer has one, `ttl` or `with` is required: an expired session or lock must not
- * return as a permanent key.
+ * Unless `options` specifies an expiry, a permanent version is restored as permanent, and an expiring one keeps
+ * the key's current TTL or owner. If the key no longer has one, `ttl` or `with` is required: an expired session
+ * or lock must not return as a permanent key.
  *
  * @throws `ConflictError` if another client changes the key concurrently.
  * @throws `InvalidRequestError` with the code `history-gone` or `expiry-required`.
@@ -106,7 +106,7 @@ async function putBack(
     throw new InvalidRequestError(message, { code: 'expiry-required', applied: 'nothing' });
   }
   const condition = newest.deleted === true ? { ifAbsent: true } : { ifMatch: newest.version };
-  const kept = hasExpiry || newest.deleted === true ? {} : ({ ttl: 'keep' } as const);
+  const kept = hasExpiry || expiring !== true ? {} : ({ ttl: 'keep' } as const);
   const call = store.writeCall('PUT', key, { ...options, ...condition, ...kept });
   if (type !== undefined) call.headers = { ...call.headers, 'Content-Type': type };
   call.body = value === undefined ? bytesOfBase64(base64) : new TextEncoder().encode(value);

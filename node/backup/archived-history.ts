@@ -9,6 +9,7 @@ import type { LoggedFile, LogMark } from '../../core/backup/log-mark.js';
 import { logFolder } from '../../core/backup/names.js';
 import { periodOf } from '../../core/backup/timelines.js';
 import type { Timeline } from '../../core/backup/timelines.js';
+import { deadlineKey } from '../../core/protocol/expiry.js';
 import { partitionOf } from '../../core/ring/hash.js';
 import type { BackupCatalog } from './backup-catalog.js';
 import { FetchedFiles } from './fetched-files.js';
@@ -23,6 +24,8 @@ export interface ArchivedVersion {
   value: Uint8Array;
   /** Time of the change on the partition's log clock. */
   logTimeMs: number;
+  /** The version had a TTL or an owner. */
+  isExpiring: boolean;
 }
 
 type ChangeColumns = [
@@ -88,11 +91,23 @@ async function versionsIn(
   const fetch = async (file: LoggedFile) => ({ file, place: await fetched.file(file) });
   for await (const { file, place } of inAdvance(own, filesAtOnce, fetch)) {
     const database = new Database(place, { readonly: true });
-    const rows = database.prepare<[number, Uint8Array], ChangeColumns>(changesSql).raw().all(partition, key);
+    const changes = database.prepare<[number, Uint8Array], ChangeColumns>(changesSql).raw();
+    const rows = changes.all(partition, key);
+    // The log entry of an expiring version also writes the key's expiry record.
+    const records = changes.all(partition, deadlineKey(key)).filter(([, , kind]) => kind === 'put');
+    const expiring = new Set(records.map(([, seq]) => seq));
     database.close();
     fetched.release(file);
     for (const [epoch, seq, kind, contentType, value, logTimeMs] of rows)
-      versions.push({ epoch, seq, isDelete: kind === 'delete', contentType, value, logTimeMs });
+      versions.push({
+        epoch,
+        seq,
+        isDelete: kind === 'delete',
+        contentType,
+        value,
+        logTimeMs,
+        isExpiring: expiring.has(seq),
+      });
   }
   return versions.sort((a, b) => b.seq - a.seq);
 }

@@ -45,7 +45,10 @@ async function run(): Promise<void> {
     if (wanted !== undefined && version !== wanted) continue;
     const { isDelete: deleted, contentType: type, value, logTimeMs } = found;
     const about = { version, deleted, type, bytes: value.length, time: new Date(logTimeMs).toISOString() };
-    const content = wanted === undefined ? {} : { valueBase64: Buffer.from(value).toString('base64') };
+    const content =
+      wanted === undefined
+        ? {}
+        : { valueBase64: Buffer.from(value).toString('base64'), expiring: found.isExpiring };
     process.stdout.write(`${JSON.stringify({ ...about, ...content })}\n`);
     if (wanted !== undefined) return;
   }

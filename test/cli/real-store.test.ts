@@ -7,6 +7,8 @@ import path from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, jest } from '@jest/globals';
 import { bytes, claim, connect, deleteKeys } from '@kvorum/client';
 import type { Collection } from '@kvorum/client';
+import { packChanges } from '../../core/protocol/entry-changes.js';
+import { deadlineKey } from '../../core/protocol/expiry.js';
 import { exportedRows } from '../client/exported-rows.js';
 import { eventually, ProcessCluster } from '../process/cluster.js';
 import { LoggedTable } from '../storage/logged-table.js';
@@ -222,6 +224,10 @@ describe('kvorum', () => {
     const logged = new LoggedTable(1e6);
     try {
       for (const value of ['old', 'wrong']) logged.source.write(0, { key: 'archived', value });
+      const key = Buffer.from('session');
+      const change = { kind: 'put', created: true, contentType: '', value: Buffer.from('x') } as const;
+      const changes = [key, deadlineKey(key)].map((each) => ({ ...change, key: each }));
+      logged.source.write(0, { kind: 'changes', value: packChanges(changes, new Uint8Array(0)) });
       logged.source.apply(0);
       logged.follow(0);
       await logged.mark();
@@ -235,6 +241,10 @@ describe('kvorum', () => {
       expect((await store.get('archived'))?.value).toBe('old');
       expect(await codeOf('undo', 'archived', '--to', '5-2', ...archive)).toBe(0);
       expect((await store.get('archived'))?.value).toBe('wrong');
+      const session = ['undo', 'session', '--to', '5-3', ...archive];
+      expect((await run(session)).stderr).toContain('--ttl');
+      expect(await store.get('session')).toBeUndefined();
+      expect(await codeOf(...session, '--ttl', '10m')).toBe(0);
     } finally {
       logged.close();
     }

@@ -131,6 +131,15 @@ export const endingCases: readonly ClientCase[] = [
     },
   },
   {
+    name: 'removes an accidental TTL when it restores a permanent value',
+    async run(kv) {
+      await kv.put('accident', 'good');
+      await kv.put('accident', 'bad', { ttl: 600 });
+      await undo(kv, 'accident');
+      equal([(await kv.get('accident'))?.value, await minutesLeft(kv, 'accident')], ['good', undefined]);
+    },
+  },
+  {
     name: 'never restores an expiring value as a permanent key',
     async run(kv) {
       await kv.put('restored', 'ada', { ttl: 600 });
