@@ -59,7 +59,7 @@ async function reportImport(result: ImportResult, options: StoreOptions): Promis
 const differenceTexts: Record<Difference, string> = {
   absent: 'is absent',
   different: 'is different',
-  permanent: 'has no TTL in the cluster',
+  permanent: 'has no TTL or owner in the cluster',
 };
 
 /** Validates a file. With `--live`, also compares it with the cluster. */

@@ -14,7 +14,7 @@ export interface ImportOptions extends CallOptions {
   partial?: boolean | undefined;
   /**
    * Compares each row with the current value first. `keep` writes only absent keys; `replace` also writes keys
-   * that have a different value. By default every row is written.
+   * that have a different value or kind of expiry. By default every row is written.
    */
   existing?: 'keep' | 'replace' | undefined;
   /** Reports the outcome without writing. Requires `existing`. @defaultValue false */

@@ -87,8 +87,10 @@ function importRow(table: MemoryTable, row: ExportRow, existing: string | null, 
   const owner = ttl === 'keep' ? current?.owner : row.with;
   const value = bytesOf(text ?? bytesOfBase64(base64));
   if (existing !== null && current !== undefined) {
-    if (current.contentType === contentType && current.value.join() === value.join()) return 'equal';
-    if (existing === 'keep') return 'kept';
+    const isEqual = current.contentType === contentType && current.value.join() === value.join();
+    if (existing === 'keep') return isEqual ? 'equal' : 'kept';
+    const hasSameTtl = owner !== undefined || Number.isFinite(current.endsAt) === Number.isFinite(leftMs);
+    if (isEqual && current.owner === owner && hasSameTtl) return 'equal';
   }
   const outcome = current === undefined ? 'created' : 'replaced';
   if (isDryRun) return outcome;

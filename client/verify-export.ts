@@ -6,11 +6,11 @@ import type { Collection } from './collection.js';
 import { readExport } from './export-format.js';
 import type { ExportRow, ExportSource } from './export-format.js';
 import { groupLines, requirePrefix } from './import-keys.js';
-import { storeOf, targetOf } from './json-call.js';
+import { ask, storeOf, targetOf } from './json-call.js';
 import type { StoreCollection } from './store-collection.js';
 import type { CallOptions } from './transport.js';
 
-/** `permanent`: the key has the row's value, but has lost its TTL. */
+/** `permanent`: the key has the row's value, but has lost its TTL or owner. */
 export type Difference = 'absent' | 'different' | 'permanent';
 
 /** `timeoutMs` applies to each request. */
@@ -40,7 +40,7 @@ const concurrentReadsMax = 16;
  * Checks that an export file is valid and complete. It reads the source once, with bounded memory.
  *
  * With `against`, it also checks that the cluster has the value and content type of every row, and that rows
- * with a TTL still have one. Keys that are not in the file are ignored.
+ * with a TTL or an owner still have one. Keys that are not in the file are ignored.
  *
  * @throws {@link InvalidRequestError} with the code `invalid-export` and the line number if the file is invalid.
  * @example
@@ -91,14 +91,13 @@ async function* findDifferences(
       if (row === undefined) continue;
       if (found.status === tooLarge && index > 1) again.push(row);
       else if (!isEqual(row, found)) yield [row, found.status === absent ? 'absent' : 'different'];
-      else if (row.with === undefined && (typeof row.ttl === 'number' || 'expiresAt' in row))
-        expiring.push(row);
+      else if (typeof row.ttl === 'number' || 'expiresAt' in row || 'with' in row) expiring.push(row);
     }
     left = again;
   }
   for (let from = 0; from < expiring.length; from += concurrentReadsMax) {
     const part = expiring.slice(from, from + concurrentReadsMax);
-    const permanent = await Promise.all(part.map(({ key }) => isPermanent(store, key, limits)));
+    const permanent = await Promise.all(part.map((row) => isPermanent(store, row, limits)));
     for (const [index, row] of part.entries()) if (permanent[index] === true) yield [row, 'permanent'];
   }
 }
@@ -117,9 +116,20 @@ function bytesOf({ value, base64 = '' }: Pick<ExportRow, 'value' | 'base64'>): U
 
 async function isPermanent(
   store: StoreCollection<unknown>,
-  key: string,
+  { key, with: owner }: ExportRow,
   limits: CallOptions,
 ): Promise<boolean> {
+  if (owner !== undefined) {
+    // Only an export reveals the owner of a key.
+    const target = targetOf('/v1/export', { prefix: key, limit: '1' });
+    const { keys } = await ask<{ keys: ExportRow[] }>(store, {
+      ...limits,
+      method: 'GET',
+      target,
+      field: 'keys',
+    });
+    return keys.some((found) => found.key === key && found.with === undefined && found.ttl === undefined);
+  }
   const target = targetOf('/v1/kv', { key, expires: 'true' });
   const reply = await store.transport.send({ ...limits, method: 'GET', target });
   return reply.status !== absent && reply.expiresIn === undefined;

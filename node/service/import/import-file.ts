@@ -79,6 +79,8 @@ export class ImportFile {
   private readonly deferred = new DeferredRows();
   /** The validated rows of the current chunk. They are kept as text, which needs far less memory. */
   private chunk: { line: number; text: string }[] = [];
+  /** The last line of each key in the current chunk. */
+  private lastLines = new Map<string, number>();
   private chunkBytes = 0;
   private lines = 0;
   private rows = 0;
@@ -111,7 +113,7 @@ export class ImportFile {
       const found = `line ${this.lines}: the file is truncated: it ends after ${this.rows} rows without a trailer`;
       throw this.failure('import-refused', `${found}; use ?partial=true to import it anyway`);
     }
-    await this.storeChunk();
+    await this.storeChunk({ isLast: true });
     return this.finish();
   }
 
@@ -141,8 +143,11 @@ export class ImportFile {
       this.acceptTrailer(fields);
       return;
     }
-    this.authorize(this.parseRow(fields, line));
-    if (this.chunkBytes + bytes.length > thresholds.importChunkBytes) await this.storeChunk();
+    const row = this.parseRow(fields, line);
+    this.authorize(row);
+    if (this.chunkBytes + bytes.length > thresholds.importChunkBytes)
+      await this.storeChunk({ isLast: false });
+    this.lastLines.set(keyText(row.write.key), line);
     this.rows += 1;
     this.chunk.push({ line, text });
     this.chunkBytes += bytes.length;
@@ -212,15 +217,16 @@ export class ImportFile {
   }
 
   /** Stores the chunk in windows of distinct keys, so that the rows of one key are applied in order. */
-  private async storeChunk(): Promise<void> {
-    const { chunk } = this;
-    [this.chunk, this.chunkBytes] = [[], 0];
+  private async storeChunk({ isLast }: { isLast: boolean }): Promise<void> {
+    const { chunk, lastLines } = this;
+    [this.chunk, this.chunkBytes, this.lastLines] = [[], 0, new Map<string, number>()];
     let window = new Map<string, ImportRow>();
     for (const { line, text } of chunk) {
       const row = this.parseRow(this.parseObject(text), line);
       const hash = createHash('sha256').update(`${this.options.idempotencyKey}\n${line}\n`).update(text);
       row.idempotencyKey = `import-${hash.digest('base64url').slice(0, 22)}`;
       const key = keyText(row.write.key);
+      row.mayBeOverwritten = !isLast || lastLines.get(key) !== line;
       if (window.has(key) || window.size >= windowRowsMax) {
         await this.storeWindow(window);
         window = new Map();

@@ -15,6 +15,8 @@ export interface ImportRow {
   line: number;
   /** Makes a retry of the row's write safe. Unused if the row is compared first. */
   idempotencyKey: string;
+  /** A later row may write the same key. */
+  mayBeOverwritten?: boolean;
 }
 
 type Fields = Readonly<Record<string, unknown>>;

@@ -2,14 +2,14 @@
 import { Buffer } from 'node:buffer';
 import { KvorumError } from '../../../core/errors.js';
 import type { Limits } from '../../../core/limits.js';
-import type { Operation, ReadOutcome, WriteOutcome } from '../../../core/protocol/operation.js';
-import { holds } from '../../../core/rules.js';
-import { Batch } from '../../coordinator/batch.js';
-import type { BatchAnswers } from '../../coordinator/batch.js';
+import { keyText } from '../../../core/protocol/entry.js';
+import { KeyOrderedRun, readWeight } from '../../coordinator/batch.js';
 import type { Clock, Store } from '../../ports.js';
+import { rememberNoOp } from '../repeatable-write.js';
 import { storeOperationOf, writeResultOf } from '../store-operations.js';
-import { ifAbsent, unconditional } from '../write.js';
-import type { Put, Write } from '../write.js';
+import type { WriteResult } from '../store-operations.js';
+import type { Write } from '../write.js';
+import { compareWithStore } from './compare-row.js';
 import { ownerOfRow } from './import-row.js';
 import type { ImportRow } from './import-row.js';
 
@@ -119,46 +119,52 @@ export class RowWriter {
 
   /** Returns the writes to attempt, and counts the rows that need none. */
   private async plan(all: readonly PendingRow[], attempt: Attempt): Promise<PlannedWrite[]> {
-    const { clock, existing, isDryRun } = this.options;
+    const { store, clock, existing, isDryRun } = this.options;
     const wallMs = clock.wall();
     const live = all.filter(({ row }) => row.expiresAtMs > wallMs);
     this.counts.expired += all.length - live.length;
     if (existing === null)
       return live.map((pending) => ({ pending, write: pending.row.write, outcome: 'written' }));
     const planned: PlannedWrite[] = [];
-    const reads = live.map(({ row }) => {
-      return { key: row.write.key, consistency: 'linearizable', atLeast: null, headOnly: false } as const;
-    });
-    // Values are compared in the callback, because their memory belongs to the store.
-    const read = (index: number, found: ReadOutcome) => {
-      const pending = live[index];
-      if (pending?.row.write.type !== 'put') return;
-      if (found.type === 'notApplied') {
-        fail(attempt, pending, found.detail);
-        return;
-      }
-      const { outcome, write } = compare(pending.row.write, found, existing);
-      if (write !== null && !isDryRun) planned.push({ pending, write, outcome });
-      else this.count(pending.row, outcome === 'equal' ? (pending.uncertain ?? outcome) : outcome);
-    };
-    await this.execute(reads, { read });
+    await runAll(
+      live.map((pending) => ({ pending, write: pending.row.write })),
+      readWeight,
+      ({ pending, write: put }, performed) => {
+        if (put.type !== 'put') return performed();
+        compareWithStore(store, put, existing, (result) => {
+          if ('detail' in result) fail(attempt, pending, result.detail);
+          else if (result.write !== null && !isDryRun)
+            planned.push({ ...result, write: result.write, pending });
+          else
+            this.count(
+              pending.row,
+              result.outcome === 'equal' ? (pending.uncertain ?? 'equal') : result.outcome,
+            );
+          performed();
+        });
+      },
+    );
     return planned;
   }
 
-  private async apply(planned: readonly PlannedWrite[], attempt: Attempt): Promise<void> {
-    const { clock, limits, existing } = this.options;
-    const operations = planned.map(({ write, pending }) =>
-      storeOperationOf(write, existing === null ? pending.row.idempotencyKey : '', limits, clock.wall()),
-    );
-    const write = (index: number, outcome: WriteOutcome) => {
-      const each = planned[index];
-      if (each !== undefined) this.record(each, outcome, attempt);
-    };
-    await this.execute(operations, { write });
+  private apply(planned: readonly PlannedWrite[], attempt: Attempt): Promise<void> {
+    const { store, clock, limits, existing } = this.options;
+    return runAll(planned, 1, (each, performed) => {
+      const { write, pending } = each;
+      const idempotencyKey = existing === null ? pending.row.idempotencyKey : '';
+      const record = (result: WriteResult) => {
+        this.record(each, result, attempt);
+        performed();
+      };
+      store.write(storeOperationOf(write, idempotencyKey, limits, clock.wall()), (outcome) => {
+        const result = writeResultOf(write, outcome);
+        if (idempotencyKey === '' || pending.row.mayBeOverwritten !== true) record(result);
+        else rememberNoOp(store, { key: write.key, idempotencyKey }, result, record);
+      });
+    });
   }
 
-  private record({ pending, write, outcome }: PlannedWrite, stored: WriteOutcome, attempt: Attempt): void {
-    const result = writeResultOf(write, stored);
+  private record({ pending, outcome }: PlannedWrite, result: WriteResult, attempt: Attempt): void {
     switch (result.type) {
       case 'applied':
       case 'absent':
@@ -182,33 +188,24 @@ export class RowWriter {
     if (this.samples[outcome].length < samplesMax)
       this.samples[outcome].push(Buffer.from(write.key).toString());
   }
+}
 
-  private execute(operations: readonly Operation[], answers: Partial<BatchAnswers>): Promise<void> {
-    const ignore = () => undefined;
-    return new Promise((done) => {
-      new Batch(this.options.store, operations, { read: ignore, write: ignore, ...answers, done }).start();
-    });
-  }
+function runAll<Item extends { write: Write }>(
+  items: readonly Item[],
+  weight: number,
+  perform: (item: Item, performed: () => void) => void,
+): Promise<void> {
+  return new Promise((done) => {
+    new KeyOrderedRun(items, {
+      keyOf: ({ write }) => keyText(write.key),
+      weightOf: () => weight,
+      perform: (item, _index, performed) => perform(item, performed),
+      done,
+    }).start();
+  });
 }
 
 function fail(attempt: Attempt, pending: PendingRow, reason: string): void {
   attempt.failed.push(pending);
   attempt.reason ||= reason;
-}
-
-/** Compares a row with the current value. The returned write is conditional on that value's version. */
-function compare(
-  put: Put,
-  found: Exclude<ReadOutcome, { type: 'notApplied' }>,
-  existing: 'keep' | 'replace',
-): { outcome: RowOutcome; write: Put | null } {
-  const guarded = (condition: Put['condition']): Put => {
-    return { ...put, condition: holds('returned-only-as-compared') ? condition : unconditional };
-  };
-  if (found.type === 'missing') return { outcome: 'created', write: guarded(ifAbsent) };
-  const { version, contentType, value } = found.row;
-  if (contentType === put.contentType && Buffer.compare(value, put.value) === 0)
-    return { outcome: 'equal', write: null };
-  if (existing === 'keep') return { outcome: 'kept', write: null };
-  return { outcome: 'replaced', write: guarded({ type: 'ifMatch', versions: [version] }) };
 }

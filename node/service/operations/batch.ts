@@ -1,7 +1,8 @@
 /** Executes up to 1,000 single-key commands independently. Commands on the same key run in order. */
 import { keyText } from '../../../core/protocol/entry.js';
 import { KeyOrderedRun, readWeight } from '../../coordinator/batch.js';
-import type { Operation, Tagged } from '../operation.js';
+import type { Caller, Operation, OperationContext, Tagged } from '../operation.js';
+import { rememberNoOp } from '../repeatable-write.js';
 import { malformedBody } from '../row-form.js';
 import { deleteKey } from './delete.js';
 import type { DeleteCommand } from './delete.js';
@@ -59,11 +60,12 @@ export const batch: Operation<BatchCommand, BatchResult> = {
       // The store reuses the memory of a value after its callback returns.
       return { ...result, row: { ...result.row, value: new Uint8Array(result.row.value) } };
     };
+    const runItem = itemRunner(items, caller, context);
     new KeyOrderedRun(items, {
       keyOf: ({ key }) => keyText(key),
       weightOf: ({ type }) => (type === 'get' ? readWeight : 1),
       perform: (item, index, performed) =>
-        context.run(operationFor(item), item, caller, (result) => {
+        runItem(item, (result) => {
           results[index] = retained(result);
           performed();
         }),
@@ -71,3 +73,34 @@ export const batch: Operation<BatchCommand, BatchResult> = {
     }).start();
   },
 };
+
+/**
+ * Returns a function that runs one item. With an idempotency key, a retry skips the writes that were applied, so
+ * it must not apply an earlier write of the same key after them.
+ */
+function itemRunner(items: readonly BatchItem[], caller: Caller, context: OperationContext) {
+  const lastWrites = new Map<string, BatchItem>();
+  for (const item of items)
+    if (item.type !== 'get' && item.idempotencyKey !== '') lastWrites.set(keyText(item.key), item);
+  const failed = new Set<string>();
+  const store = { write: context.write.bind(context, caller) };
+  return (item: BatchItem, done: (result: BatchItemResult) => void): void => {
+    const run = (next: typeof done) => context.run(operationFor(item), item, caller, next);
+    if (item.type === 'get' || item.idempotencyKey === '') return run(done);
+    const name = keyText(item.key);
+    if (failed.has(name))
+      return done({
+        type: 'notApplied',
+        reason: 'unavailable',
+        detail: 'an earlier write of this key failed',
+      });
+    if (lastWrites.get(name) === item) return run(done);
+    run((attempt) =>
+      rememberNoOp(store, item, attempt, (result) => {
+        const isRetryable = result.type === 'notApplied' && result.reason !== 'idempotencyConflict';
+        if (isRetryable || result.type === 'unknown') failed.add(name);
+        done(result);
+      }),
+    );
+  };
+}

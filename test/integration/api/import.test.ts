@@ -234,3 +234,44 @@ describe('verifyExport', () => {
     expect(found).toEqual(['absent', 'different', 'permanent'].map((name) => [name, name]));
   });
 });
+
+it.each([1, 2 ** 23])(
+  'does not revert later rows in a retry (chunks of %i bytes)',
+  async (importChunkBytes) => {
+    setThresholds({ importChunkBytes });
+    const body = fileOf([
+      { key: 'a', deleted: true },
+      { key: 'a', value: 'first', ifMatch: '*' },
+      { key: 'a', value: 'last' },
+    ]);
+    const headers = { 'Idempotency-Key': `no-op-${importChunkBytes}` };
+    for (let attempt = 0; attempt < 2; attempt += 1) {
+      const response = await api.fetch('/v1/import?partial=true', { method: 'PUT', body, headers });
+      expect(await response.json()).toEqual({ rows: 2, conflicts: 1 });
+      expect((await client().get('a'))?.value).toBe('last');
+    }
+  },
+);
+
+it('replaces keys that differ only in their kind of expiry', async () => {
+  const kinds = [{}, { ttl: 600 }, { with: '{t}a' }, { with: '{t}b' }];
+  await overHttp(['{t}a', '{t}b'].map((key) => ({ key, value: '' })));
+  for (const before of kinds)
+    for (const after of kinds) {
+      await overHttp([{ key: '{t}k', value: 'x', ...before }]);
+      const replace = () => overHttp([{ key: '{t}k', value: 'x', ...after }], { existing: 'replace' });
+      expect(await replace()).toMatchObject({ replaced: before === after ? 0 : 1 });
+      expect(await replace()).toMatchObject({ equal: 1 });
+    }
+});
+
+it('reports a dependent key that has lost its owner as different', async () => {
+  const rows = [
+    { key: '{t}o', value: '' },
+    ...['{t}a', '{t}b'].map((key) => ({ key, value: '', with: '{t}o' })),
+  ];
+  await overHttp([...rows, { key: '{t}b', value: '' }]);
+  expect(await verifyExport([fileOf(rows)], { partial: true, against: client() })).toMatchObject({
+    different: 1,
+  });
+});

@@ -2,7 +2,7 @@
  * Tests batches, listings, exports and imports over real sockets. Responses are validated against the OpenAPI
  * specification.
  */
-import { afterAll, beforeAll, beforeEach, describe, expect, it } from '@jest/globals';
+import { afterAll, beforeAll, beforeEach, describe, expect, it, jest } from '@jest/globals';
 import { checkReply, problemIn } from './contract.js';
 import { RunningApi } from './running-api.js';
 
@@ -367,5 +367,31 @@ describe('export and import', () => {
     expect(problem).toMatchObject({ code: 'import-refused', applied: 'unknown' });
     expect(problem.detail).toContain(`The first ${api.store.rows.size} rows were stored`);
     expect(api.store.rows.size).toBeGreaterThan(0);
+  });
+});
+
+describe('the retry of a batch that writes a key several times', () => {
+  it('repeats the results of writes that changed nothing', async () => {
+    const operations = [
+      { op: 'delete', key: 'a' },
+      { op: 'put', key: 'a', value: 'first', ifMatch: '*', ttl: 60 },
+      { op: 'put', key: 'a', value: 'last' },
+      { op: 'get', key: 'a' },
+    ];
+    for (let attempt = 0; attempt < 2; attempt += 1) {
+      const { statuses, all } = await results(operations, { 'Idempotency-Key': 'no-op' });
+      expect([statuses, all[3]?.value]).toEqual([[404, 412, 201, 200], 'last']);
+    }
+  });
+
+  it('keeps their order after a failure', async () => {
+    const operations = ['first', 'last'].map((value) => ({ op: 'put', key: 'a', value }));
+    jest
+      .spyOn(api.store, 'write')
+      .mockImplementationOnce((_operation, done) => done({ type: 'unknown', reason: 'timeout' }));
+    expect((await results(operations, { 'Idempotency-Key': 'order' })).status).toBe(504);
+    expect((await results(operations, { 'Idempotency-Key': 'order' })).status).toBe(200);
+    jest.restoreAllMocks();
+    expect((await results([{ op: 'get', key: 'a' }])).all[0]?.value).toBe('last');
   });
 });

@@ -1,0 +1,56 @@
+/**
+ * Makes a write that changed nothing safe to retry within a batch or an import.
+ *
+ * The primary stores an idempotency record only for a write that is applied. If a request deletes an absent key
+ * and then writes it, its retry would apply the deletion and skip the write. An empty log entry with the same
+ * idempotency key prevents that: the retried write is then rejected as a conflict, and the entry is found again.
+ */
+import { defaultLimits } from '../../core/limits.js';
+import { clockKey } from '../../core/protocol/expiry.js';
+import type { WriteOperation } from '../../core/protocol/operation.js';
+import type { Store } from '../ports.js';
+import { noArguments, transactionOperation } from './store-operations.js';
+import type { WriteResult } from './store-operations.js';
+
+interface Identity {
+  key: Uint8Array;
+  idempotencyKey: string;
+}
+
+const noOps: readonly WriteResult[] = [{ type: 'absent' }, { type: 'preconditionFailed', current: null }];
+
+/**
+ * Records the result of a write that changed nothing, or recovers that result for a retry.
+ *
+ * @param result - The result of the latest attempt.
+ * @param done - Receives the result to report.
+ */
+export function rememberNoOp<Result extends { type: string; cause?: string; reason?: string }>(
+  store: Pick<Store, 'write'>,
+  write: Identity,
+  result: Result,
+  done: (result: Result | WriteResult) => void,
+): void {
+  const recover = ([candidate, ...others]: readonly WriteResult[]): void => {
+    if (candidate === undefined) return done(result);
+    store.write(markerOf(write, candidate.type), (outcome) => {
+      if (outcome.type === 'applied') done(outcome.replayed ? candidate : result);
+      else if (outcome.type !== 'notApplied' && outcome.type !== 'unknown') done(result);
+      else if (outcome.reason === 'idempotencyConflict') recover(others);
+      else done(outcome);
+    });
+  };
+  if (result.reason === 'idempotencyConflict') return recover(noOps);
+  // An import sends a dependent key again after its owner.
+  if (!noOps.some(({ type }) => type === result.type) || result.cause === 'noOwner') return done(result);
+  store.write(markerOf(write, result.type), (outcome) =>
+    done(outcome.type === 'notApplied' || outcome.type === 'unknown' ? outcome : result),
+  );
+}
+
+/** Expires an internal key that never exists. Unlike `checkpointClock`, a 0.2.0 primary supports that. */
+function markerOf({ key, idempotencyKey }: Identity, resultType: string): WriteOperation {
+  const operations = [{ ...noArguments, type: 'end', key: clockKey, contentType: resultType } as const];
+  const transaction = { conditions: [], operations, reads: [] };
+  return { ...transactionOperation(transaction, idempotencyKey, defaultLimits), key };
+}
