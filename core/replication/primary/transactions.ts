@@ -107,9 +107,10 @@ export function evaluate(
     changes.push(...done.changes);
     state.record(done.changes);
   }
-  if (state.owners.length > 0) return awaitDependents(transaction, state);
   const rows = state.rowsOf(reads);
   if (rows === null) return refused('tooLarge', []);
+  // Checked last, because a rejected transaction must not delete dependent keys.
+  if (state.owners.length > 0) return awaitDependents(transaction, state);
   const resultWith = (returned: TransactionRow[]) =>
     encodeResult({ outcome: 'done', numbers, rows: returned });
   const result = resultWith([...jobs, ...rows]);

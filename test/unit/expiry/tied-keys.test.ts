@@ -194,3 +194,15 @@ it('a transaction that deletes an owner and observes a dependent key is rejected
   expect(primary.transact([deletion], exists(session))).toBe('applied');
   expect(['{s}', '{s}a', '{s}b'].filter((name) => primary.has(name))).toEqual([]);
 });
+
+it('a transaction whose reads are too large does not delete dependent keys', () => {
+  const primary = new Primary();
+  primary.open(60_000);
+  primary.tie('{s}a');
+  const key = bytes('{s}large');
+  primary.transact([{ ...plain, type: 'put', key, value: new Uint8Array(100_000) }]);
+  const operations = [{ ...plain, type: 'delete', key: session } as const];
+  const value = encodeTransaction({ conditions: [], operations, reads: Array<Uint8Array>(100).fill(key) });
+  expect(primary.write({ ...put('{s}'), type: 'transaction', value }).type).toBe('unchanged');
+  expect([primary.has('{s}'), primary.has('{s}a')]).toEqual([true, true]);
+});
