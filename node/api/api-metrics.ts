@@ -1,6 +1,5 @@
 /**
- * What the REST interface measures, counted with a few additions for each request and turned into series when
- * somebody asks for the metrics.
+ * REST API metrics. Requests only increment counters, which are converted to series when metrics are scraped.
  */
 import { Distribution, latencyBuckets } from '../../core/distribution.js';
 import type { NotAppliedReason, ReadOutcome, WriteOutcome } from '../../core/protocol/operation.js';
@@ -12,7 +11,7 @@ import { RequestCounts } from './request-counts.js';
 
 type FailureReason = (typeof failureReasons)[number];
 
-/** Null: an answer to the client's own fault. */
+/** Metric label by failure reason. Null marks a client error, which is not counted as a failure. */
 const reasonOf: Record<NotAppliedReason, FailureReason | null> = {
   noQuorum: 'no_quorum',
   moving: 'moving',
@@ -38,12 +37,12 @@ export class ApiMetrics {
     metrics.total(requestMetrics.failures, () => this.failureCounts());
   }
 
-  /** A request whose time says nothing: it was refused, or has waited because it was told to. */
+  /** Counts a request without recording its latency, for rejected requests and long polls. */
   counted(method: string, status: number): void {
     this.requests.count(method, status);
   }
 
-  /** `tookMs`: from the request's having been read whole. */
+  /** Counts a request and records `tookMs`, measured from when the request was fully received. */
   answered(method: string, status: number, tookMs: number): void {
     if (!this.metrics.enabled) return;
     this.requests.count(method, status);
@@ -51,7 +50,7 @@ export class ApiMetrics {
     this.seconds[row]?.[Math.floor(status / 100) - 2]?.record(tookMs / 1_000);
   }
 
-  /** Counts the outcomes that are no answer. */
+  /** Counts an outcome if the operation was not applied or its result is unknown. */
   outcome(operation: 'read' | 'write', outcome: WriteOutcome | ReadOutcome): void {
     if (outcome.type !== 'notApplied' && outcome.type !== 'unknown') return;
     const reason = outcome.type === 'unknown' ? 'outcome_unknown' : reasonOf[outcome.reason];
@@ -74,7 +73,7 @@ export class ApiMetrics {
   }
 }
 
-/** The coordinator's own numbers as series. */
+/** Registers the coordinator's counters as metrics. */
 export function exposeGateway(
   metrics: Metrics,
   gateway: { counts: CoordinatorCounts; watching: number },

@@ -1,5 +1,5 @@
 /**
- * The REST interface of a worker, put together: data by a way of its own, everything else through express.
+ * Assembles a worker's REST API. Data routes use a dedicated HTTP server, and all other routes use Express.
  */
 import type { Server } from 'node:net';
 import type { Limits } from '../../core/limits.js';
@@ -41,37 +41,34 @@ export interface ApiOptions extends Doors {
   logger: Logger;
   metrics: Metrics;
   latency: LatencyHistory;
-  /** Who may do what; without it everybody may do everything. */
+  /** The authorizer. Without one, all requests are allowed. */
   gate?: Gate | null;
-  /** Where the controller shows the store; null if nobody said. */
+  /** URL of the controller's status page, or null if it is not configured. */
   livePage?: string | null;
-  /** How clients may speak; in plain alone if left out. */
+  /** Client TLS settings. Defaults to plaintext only. */
   tls?: ClientTls;
-  /** Closed if left out. */
+  /** Loopback authentication bypass. Disabled by default. */
   door?: LocalDoor;
-  /** What is served ahead of express. */
+  /** Routes that are served directly, bypassing Express. Defaults to `dataRoutes`. */
   routes?: readonly DataRoute[];
-  /** Those of connections; defaults for what is left out. */
+  /** Overrides for the default connection limits and timeouts. */
   bounds?: Partial<HttpBounds>;
 }
 
 export interface Api {
-  /** Not listening yet. */
+  /** The server, which is not listening yet. */
   server: Server;
   /** Shared with the other HTTP servers of the process. */
   faults: RequestFaults;
-  /** From now on every answer asks its client to connect elsewhere; requests are still served. */
+  /** Keeps serving, but makes every further response ask its client to reconnect elsewhere. */
   leave(): void;
-  /**
-   * To be called when `tls` or `door` is another than before: what goes on for long ends if it may not any
-   * more.
-   */
+  /** Terminates long-running requests that are no longer permitted. Call after `tls` or `door` changes. */
   recheck(): void;
   /** Stops listening and drains the connections. Those still open after `timeoutMs` are aborted. */
   close(timeoutMs: number): Promise<void>;
 }
 
-/** Once in a while is enough. */
+/** Minimum interval between warnings about too many connections. */
 const crowdedToldMs = 60_000;
 
 export function createApi(options: ApiOptions): Api {

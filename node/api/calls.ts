@@ -3,13 +3,13 @@ import type { Command } from '../service/commands.js';
 import type { WatchCommand } from '../service/watch/watch-command.js';
 import type { RowRequest } from '../service/import/import-file.js';
 
-/** An import itself names no key: each of its rows is a call of its own. */
+/** An import request. It references no key itself, so each row is authorized as a separate request. */
 export type ImportCall = { type: 'import' } | RowRequest;
 
 export type ViewCall =
-  /** Of the store, without a key. */
+  /** A request for cluster status, which involves no key. */
   | { type: 'view' }
-  /** Where a key lives. `isOwn`: as another worker asks for its client. */
+  /** A request for a key's placement. `isOwn` is set if another worker forwarded it for its client. */
   | { type: 'explain'; key: Uint8Array; isOwn: boolean };
 
 export type Call = Command | WatchCommand | ImportCall | ViewCall;

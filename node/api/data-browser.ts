@@ -1,6 +1,6 @@
 /**
- * The data browser: a page for people who look at keys and change them. It holds no data itself, but uses the
- * interface as any other client does, so it needs no token until it asks for some.
+ * Serves the data browser, a web UI for viewing and editing keys. Its static files contain no data and need
+ * no token. It accesses keys through the API like any other client.
  */
 import type { Express } from 'express';
 import { get, json, refuseOtherMethods } from '../../platform/http/probe-routes.js';
@@ -15,9 +15,9 @@ export const dataBrowser = {
   firstModule: 'page/data/main.js',
 };
 
-/** `livePage`: where the controller shows the store; null if nobody said. */
+/** Adds the data browser's routes. `livePage` is the URL of the status page, or null if not configured. */
 export function addDataBrowser(app: Express, livePage: string | null): void {
-  // Relative, for whoever comes through a proxy.
+  // A relative redirect also works behind a proxy.
   app.get('/ui', (_request, response) => response.redirect(308, 'ui/'));
   get(app, `${dataBrowserPath}links.json`, (_request, response) => json(response, { livePage }));
   servePage(app, /^\/ui\//, dataBrowser);

@@ -1,7 +1,7 @@
 /**
- * The calls that carry data, one entry for each path. They are read and answered ahead of express, by less
- * code than a general server needs. From an entry come the path's part of the contract, the `Allow` header,
- * and the answer to any other method.
+ * Route table of the data API, with one entry per path. These routes bypass Express and are served by a
+ * lighter HTTP implementation. Each entry determines the path's OpenAPI definition, `Allow` header and 405
+ * responses.
  */
 import { KvorumError } from '../../core/errors.js';
 import type { Limits } from '../../core/limits.js';
@@ -42,9 +42,9 @@ export interface DataServices {
 }
 
 export interface DataRoute {
-  /** As the contract writes it. What a parameter at its end stands for may have slashes in it. */
+  /** OpenAPI path template. A trailing parameter may contain slashes. */
   path: string;
-  /** A path item of OpenAPI: its operations are the methods that are taken. */
+  /** OpenAPI path item. Its operations define the allowed methods. */
   contract: object;
   endpoint(services: DataServices): Endpoint;
 }
@@ -85,7 +85,7 @@ export const dataRoutes: readonly DataRoute[] = [
 ];
 
 export class ServedRoute {
-  /** The methods that it takes, as the header lists them. */
+  /** Value of the `Allow` header. */
   readonly allow: string;
   private readonly methods: readonly string[];
 
@@ -99,7 +99,7 @@ export class ServedRoute {
     this.allow = this.methods.join(', ');
   }
 
-  /** Throws `KvorumError`. */
+  /** Validates the method and declared body size, and parses the request. Throws `KvorumError`. */
   accept(head: RequestHead, target: SplitTarget): Call {
     if (!this.methods.includes(head.method))
       throw new KvorumError('method-not-allowed', `This path takes ${this.allow}, not ${head.method}.`);
@@ -122,7 +122,7 @@ export class ServedRoutes {
     }
   }
 
-  /** Null if the path is none of these. */
+  /** Returns the route for a path, or null if it is not a data route. */
   find(path: string): ServedRoute | null {
     for (const beginning of this.beginnings) if (path.startsWith(beginning.path)) return beginning.route;
     return this.whole.get(path) ?? null;

@@ -1,8 +1,7 @@
 /**
- * Versions as entity tags, and the conditions that requests build from them (RFC 9110 sections 8.8.3 and
- * 13.1).
+ * Parses conditional request headers, whose entity tags are key versions (RFC 9110 sections 8.8.3 and 13.1).
  *
- * A tag that is well formed but was never a version of ours is no error: it simply matches nothing.
+ * A well-formed tag that is not a valid version is not an error. It matches nothing.
  */
 import { KvorumError } from '../../core/errors.js';
 import type { Precondition, Version } from '../../core/protocol/operation.js';
@@ -10,13 +9,13 @@ import { parseVersion } from '../service/versions.js';
 import type { VersionList } from '../service/versions.js';
 import { unconditional } from '../service/write.js';
 
-/** The wire between workers carries no more. */
+/** Maximum number of tags per header, limited by the peer protocol. */
 const tagsMax = 256;
 const listItem = /\s*(?:(W\/)?"([\x21\x23-\x7e\x80-\xff]*)"\s*)?(?:,|$)/y;
 
 /**
- * The value of If-Match or If-None-Match. If-Match compares strongly, so a weak tag matches nothing there;
- * If-None-Match compares weakly, so the mark makes no difference. Throws `malformed-header`.
+ * Parses an If-Match or If-None-Match header. If-Match uses strong comparison, so weak tags never match.
+ * If-None-Match uses weak comparison, so `W/` is ignored. Throws `malformed-header`.
  */
 export function parseTagCondition(name: 'If-Match' | 'If-None-Match', value: string): VersionList {
   if (value.trim() === '*') return { versions: null };
@@ -42,7 +41,7 @@ function malformed(name: string, why: string): KvorumError {
   return new KvorumError('malformed-header', `${name}: ${why}`);
 }
 
-/** The condition of a write. Both fields at once say more than one precondition can, and is refused. */
+/** Returns the precondition of a write. Throws `malformed-header` if both headers are present. */
 export function writePrecondition(ifMatch: string | null, ifNoneMatch: string | null): Precondition {
   if (ifMatch !== null && ifNoneMatch !== null)
     throw new KvorumError('malformed-header', 'If-Match and If-None-Match exclude each other on a write');

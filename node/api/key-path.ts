@@ -1,12 +1,11 @@
 /**
- * The key in a request target, and the query after it.
+ * Parses the key and the query parameters of a request target.
  *
- *   /v1/kv/a/../b        everything after `/v1/kv/` up to `?` is the key
- *   /v1/kv?key=a/../b    the form for programs: many fold `..` in a path before they send it, none in a query
+ *   /v1/kv/a/../b        the key is everything between `/v1/kv/` and `?`
+ *   /v1/kv?key=a/../b    preferred for applications, because many HTTP clients normalize `..` in a path
  *
- * Either is taken literally once percent-encoding is undone: slashes, `..` and `//` are bytes like any other,
- * so no two spellings of different keys ever meet. A `+` is a plus sign in a path and a space in a query, as
- * whatever writes forms and queries (`URLSearchParams`) means it.
+ * After percent-decoding, the key is used literally. Slashes, `..` and `//` are not normalized, so distinct
+ * keys never collide. `+` is a plus sign in a path and a space in a query, as in `URLSearchParams`.
  */
 import { Buffer, isUtf8 } from 'node:buffer';
 import { KvorumError } from '../../core/errors.js';
@@ -16,13 +15,13 @@ export const kvPrefix = '/v1/kv/';
 const noParameters: ReadonlyMap<string, string> = new Map();
 
 export interface SplitTarget {
-  /** Still percent-encoded; begins with `/`, or is `*`. */
+  /** The percent-encoded path. Starts with `/`, or is `*`. */
   path: string;
-  /** Still percent-encoded, without `?`; empty if there is none. */
+  /** The percent-encoded query without `?`, or an empty string. */
   query: string;
 }
 
-/** Takes a target of the absolute form apart too, as every server must (RFC 9112 section 3.2.2). */
+/** Splits a target into path and query. Also accepts the absolute form (RFC 9112 section 3.2.2). */
 export function splitTarget(target: string): SplitTarget {
   let start = 0;
   if (target.charCodeAt(0) !== 0x2f) {
@@ -40,10 +39,7 @@ function hexValue(code: number): number {
   return lower >= 0x61 && lower <= 0x66 ? lower - 0x57 : -1;
 }
 
-/**
- * Undoes percent-encoding; each character of `text` stands for one byte. Null if a `%` is not followed by two
- * digits.
- */
+/** Percent-decodes latin1 text to bytes. Returns null if a `%` is not followed by two hex digits. */
 function percentDecoded(text: string): Buffer | null {
   const bytes = Buffer.from(text, 'latin1');
   let to = bytes.indexOf(0x25);
@@ -64,8 +60,8 @@ function percentDecoded(text: string): Buffer | null {
 }
 
 /**
- * The key that a request names: in its path after `prefix`, or, where the path ends before the last slash of
- * that, as the parameter `key`. Throws `malformed-key`.
+ * Returns the key of a request: the path after `prefix`, or the `key` parameter if the path is shorter than
+ * `prefix`. Throws `malformed-key`.
  */
 export function keyOf(
   path: string,
@@ -84,12 +80,12 @@ export function keyOf(
   return checkedKey(Buffer.from(inQuery), keyBytesMax);
 }
 
-/** The key that a path names after its prefix. Throws `malformed-key`. */
+/** Decodes the key that follows `prefix` in a path. Throws `malformed-key`. */
 export function parseKey(path: string, keyBytesMax: number, prefix = kvPrefix): Buffer {
   const encoded = path.slice(prefix.length);
   if (encoded.length === 0) throw malformedKey('it is empty');
   if (encoded.includes('#')) throw malformedKey('a # must be percent-encoded');
-  // Three characters can stand for a byte; what is longer than that need not be decoded to be refused.
+  // A byte takes at most three characters, so longer input can be rejected without decoding.
   if (encoded.length > 3 * keyBytesMax)
     throw malformedKey(`it is longer than ${keyBytesMax} bytes (--key-bytes-max)`);
   const key = percentDecoded(encoded);
@@ -97,6 +93,7 @@ export function parseKey(path: string, keyBytesMax: number, prefix = kvPrefix): 
   return checkedKey(key, keyBytesMax);
 }
 
+/** Returns `key` if it is valid UTF-8 without NUL and within the size limit. Throws `malformed-key`. */
 export function checkedKey(key: Buffer, keyBytesMax: number): Buffer {
   if (key.length > keyBytesMax)
     throw malformedKey(`it is ${key.length} bytes long, ${keyBytesMax} are allowed (--key-bytes-max)`);
@@ -109,9 +106,7 @@ function malformedKey(why: string): KvorumError {
   return new KvorumError('malformed-key', `The key is refused: ${why}.`);
 }
 
-/**
- * Decoded parameters. Throws if one is not among `known` (naming all that are not), repeated or malformed.
- */
+/** Decodes query parameters. Throws if any is unknown (listing all of those), repeated or malformed. */
 export function parseQuery(query: string, known: readonly string[]): ReadonlyMap<string, string> {
   if (query === '') return noParameters;
   const parameters = new Map<string, string>();
@@ -123,7 +118,7 @@ export function parseQuery(query: string, known: readonly string[]): ReadonlyMap
   return parameters;
 }
 
-/** The same, where each may be given several times. */
+/** Decodes query parameters, allowing each to be repeated. Throws if any is unknown or malformed. */
 export function parseQueryLists(query: string, known: readonly string[]): ReadonlyMap<string, string[]> {
   if (query.includes('#')) throw new KvorumError('malformed-query', 'a # must be percent-encoded');
   const parameters = new Map<string, string[]>();
@@ -152,7 +147,7 @@ export function parseQueryLists(query: string, known: readonly string[]): Readon
   return parameters;
 }
 
-/** Text in which nothing is encoded. */
+/** Matches text that needs no decoding. */
 const plainText = /^[!-$&-*,-~]*$/;
 
 function decodeComponent(text: string): string {

@@ -1,6 +1,6 @@
 /**
- * Probes and metrics on a port of their own, so that they are answered whatever clients do with theirs. No
- * key, nor anything else of the store, is told here.
+ * Serves health probes and metrics on a dedicated port, so that client load cannot starve them. Exposes no
+ * keys or other stored data.
  */
 import { createServer } from 'node:http';
 import type { Server } from 'node:http';
@@ -10,10 +10,10 @@ import type { ProbeOptions } from '../../platform/http/probe-routes.js';
 import type { RequestFaults } from '../../platform/http/request-faults.js';
 
 const connectionsMax = 256;
-/** Its requests have no bodies. */
+/** A short timeout suffices because these requests have no body. */
 const requestTimeoutMs = 5_000;
 
-/** Not listening yet. */
+/** Creates the server, which is not listening yet. */
 export function createOpsServer(options: ProbeOptions, faults: RequestFaults): Server {
   const app = express();
   app.disable('x-powered-by');

@@ -1,6 +1,6 @@
 /**
- * Requests by method and status, counted with one addition each: a labelled counter costs more than reading
- * the request.
+ * Counts requests by method and status in a flat array, because a labeled counter costs more than parsing the
+ * request.
  */
 
 const methods = ['GET', 'HEAD', 'PUT', 'DELETE', 'other'] as const;
@@ -23,7 +23,7 @@ export class RequestCounts {
     this.counts[at] = (this.counts[at] ?? 0) + 1;
   }
 
-  /** Since the start, of what occurred. */
+  /** Returns all non-zero counts since process start. */
   all(): RequestCount[] {
     const found: RequestCount[] = [];
     this.counts.forEach((count, at) => {

@@ -1,7 +1,7 @@
 /**
- * Names of requests, by which a client's trouble is found in the log: what the client sent as X-Request-Id,
- * or, for a request that failed, one made here. Failures are logged by name, but no more of them than a log
- * can bear: when a quorum is away, every request fails.
+ * Request IDs, which correlate client errors with the process log. An ID comes from X-Request-Id or is
+ * generated for a failed request. Failure logging is rate-limited, because every request fails during a
+ * quorum loss.
  */
 import type { Clock } from '../../platform/time/clock.js';
 import type { Logger } from '../../platform/logger.js';
@@ -17,7 +17,10 @@ const usable = /^[\x21-\x7e]{1,128}$/;
 const linesPerSecond = 10;
 const secondMs = 1_000;
 
-/** '' for none, and for one that is no use as a name: it harms nobody, and is no reason to refuse. */
+/**
+ * Returns the client's request ID, or an empty string if it is absent or invalid. An invalid ID is not an
+ * error.
+ */
 export function usableRequestId(sent: string | null): string {
   return sent !== null && usable.test(sent) ? sent : '';
 }

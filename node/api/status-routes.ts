@@ -1,6 +1,6 @@
 /**
- * Everything but the keys, through express: views of the cluster, probes, metrics, the contract. None of it
- * is on a hot path, so it can afford a framework.
+ * Express application for all routes outside the data fast path: cluster status, probes, metrics, the OpenAPI
+ * specification, imports and the data browser.
  */
 import express from 'express';
 import type { Express, Request, Response } from 'express';
@@ -37,13 +37,13 @@ export interface ViewsOptions {
   guard: BrowserGuard;
   service: KvService;
   gate: Gate | null;
-  /** Where the controller shows the store; null if nobody said. */
+  /** URL of the controller's status page, or null if it is not configured. */
   livePage?: string | null;
   door: LocalDoor;
 }
 
 const explainPrefix = '/v1/explain/';
-/** No parameter in it: express would decode that, and a key is decoded in one place only. */
+/** Has no route parameter, because Express would decode it, and keys must be decoded in only one place. */
 const explainPath = /^\/v1\/explain(?:\/|$)/;
 const activityPath = '/v1/activity';
 const paths = [
@@ -98,7 +98,7 @@ function parametersOf(path: string): string[] {
   return explainPath.test(path) ? ['key'] : [];
 }
 
-/** Probes are never kept waiting, and an import is no view. */
+/** Paths exempt from the status rate limiter. Probes must not be delayed, and an import is a data request. */
 const unhurriedPaths = new Set(['/livez', '/readyz', '/startupz', importPath]);
 
 function addRoutes(app: Express, options: ViewsOptions): void {
@@ -139,7 +139,7 @@ function identify(gate: Gate, request: Request): Identity {
   return gate.identify(authorization, request.socket.remoteAddress ?? '');
 }
 
-/** What is not known is left out: generated clients can read that, and not all of them a null. */
+/** Sends JSON with null fields omitted, because some generated clients cannot parse null. */
 function tell(response: Response, view: object): void {
   response.type('json').send(readableJson(view, (_name, value) => value ?? undefined));
 }

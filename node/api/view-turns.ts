@@ -1,6 +1,6 @@
 /**
- * Whoever looks at a worker gets at most half of its time: after each view as long is left to clients as it
- * took, however many ask.
+ * Rate limiter that caps status requests at half of a worker's time. After each request, it pauses for as
+ * long as that request took.
  */
 
 const waitingMax = 256;
@@ -11,7 +11,7 @@ export class ViewTurns {
 
   constructor(private readonly now: () => number) {}
 
-  /** Runs it at once, or soon; false if too many wait. */
+  /** Runs or queues `run`. Returns false if the queue is full. */
   take(run: () => void): boolean {
     if (this.waiting.length >= waitingMax) return false;
     this.waiting.push(run);
@@ -25,7 +25,7 @@ export class ViewTurns {
     if (run === undefined) return;
     const startedAt = this.now();
     run();
-    // What the view has left for the end of this turn counts as well.
+    // Also count the work that the handler deferred to the end of this event loop iteration.
     setImmediate(() => setTimeout(() => this.next(), this.now() - startedAt));
   }
 }

@@ -1,10 +1,10 @@
 /**
- * The gate by tokens and rules. It is closed until it has rules, and what it was told last counts: whoever
- * waits or watches is looked at again with every change.
+ * Token-based authorizer. Rejects all requests until an access policy is loaded. The latest policy always
+ * applies: long polls and watches are reauthorized after every change.
  *
- *   open       everybody may do everything
- *   observe    the same, and it is counted and written down who would be refused
- *   enforce    who may
+ *   open       allows everything
+ *   observe    allows everything, but counts and audits requests that would be denied
+ *   enforce    denies unauthorized requests
  */
 import type { Need } from '../../../core/access/rights.js';
 import { KvorumError } from '../../../core/errors.js';
@@ -20,16 +20,16 @@ import { needText } from './need-text.js';
 import { mayWrite, needsOf } from './needs.js';
 
 export interface AccessGateOptions {
-  /** The header field is that of a process of this cluster. */
+  /** Returns whether an `Authorization` header carries this cluster's internal token. */
   isOwn(authorization: string): boolean;
   audit: AuditSink;
-  /** How somebody gets a token, as a sentence. */
+  /** Instructions for obtaining a token, appended to authentication errors. */
   help?: string;
-  /** Milliseconds since 1970. */
+  /** Returns the wall-clock time, in Unix milliseconds. */
   wall?: () => number;
-  /** Monotonic milliseconds. */
+  /** Returns the monotonic time, in milliseconds. */
   now?: () => number;
-  /** Of the cluster, among whom limits are shared; one if it is not said. */
+  /** Returns the number of workers among which rate limits are divided. Defaults to 1. */
   workers?: () => number;
 }
 
@@ -42,12 +42,12 @@ const auditPollMs = 50;
 const localClient = unlimited(localPerson);
 
 export class AccessGate implements Gate {
-  /** Null while nobody knows who may do what. */
+  /** Null until an access policy has been loaded. */
   private mode: AuthMode | null = null;
   private readonly clients: KnownClients;
   private readonly watchers: (() => void)[] = [];
   private readonly auditor: Auditor;
-  /** In `observe`: requests that would have been refused, and why. */
+  /** Number of requests that `observe` mode would have denied, by reason. */
   readonly wouldRefuse = { unauthenticated: 0, forbidden: 0, limited: 0 };
 
   constructor(private readonly options: AccessGateOptions) {
@@ -137,7 +137,7 @@ export class AccessGate implements Gate {
   private refuseStranger(visit: Visit, call: Call, error: unknown): void {
     const isObserved = this.mode === 'observe';
     if (!(error instanceof KvorumError)) throw error;
-    // Until its token has been checked nothing is known of the client.
+    // The token has not been verified yet, so this is not an authentication failure.
     if (error instanceof NotProvedYet || error.code === 'overloaded') {
       if (isObserved) return;
       throw error;
@@ -154,7 +154,9 @@ export class AccessGate implements Gate {
     this.charge(visit, responseBytes);
   }
 
-  /** A token counts at the local door too: so its owner can try what it allows. */
+  /**
+   * Authenticates a request. A token overrides the loopback bypass, so that users can test its permissions.
+   */
   private clientOf({ authorization, isLocal, address, memory = newMemory() }: Visit): KnownClient {
     if (isLocal === true && authorization === null) return localClient;
     if (this.mode === null)

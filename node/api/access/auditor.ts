@@ -1,4 +1,4 @@
-/** Which calls leave a line in the audit log, and what it says. */
+/** Decides which requests are recorded in the audit log, and builds their records. */
 import type { Need } from '../../../core/access/rights.js';
 import type { AuditLevel, AuditLine } from '../../../platform/access/audit-log.js';
 import type { Call } from '../calls.js';
@@ -14,10 +14,10 @@ export interface AuditSink {
 }
 
 export interface Denial {
-  /** What was missing; null if nobody knows who asked. */
+  /** The missing permission, or null if the client is unauthenticated. */
   need: Need | null;
   status: number;
-  /** It was done all the same: nobody is refused yet. */
+  /** Whether the request was allowed anyway because of `observe` mode. */
   isObserved: boolean;
 }
 
@@ -39,10 +39,10 @@ export class Auditor {
     this.log.tell({ audit, who, ...what, ...factsOf(visit, status) });
   }
 
-  /** A line for each thing that it did. `who` is asked only if there is one. */
+  /** Records a completed request, with one record per permission used. `who` is evaluated lazily. */
   done(who: () => string, visit: Visit, call: Call, status: number | undefined): void {
     const { level } = this.log;
-    // What was let through at first, and then refused, has its line.
+    // A request that was admitted and later denied has already been recorded.
     const isDenied = status === 401 || status === 403;
     if (level === 'off' || level === 'denied' || isDenied) return;
     for (const need of needsOf(call)) {

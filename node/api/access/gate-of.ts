@@ -1,4 +1,4 @@
-/** From what says who may do what, a person's file or the cluster, to the gate that follows it. */
+/** Creates the authorizer and connects it to its policy source: an access file, or the cluster. */
 import type { RingRecord } from '../../../core/ring/ring-record.js';
 import { followAccessFile } from '../../../platform/access/access-file.js';
 import { readRules, rulesOfFile } from '../../../platform/access/access-rules.js';
@@ -16,25 +16,25 @@ import type { AccessStore } from '../../storage/access-store.js';
 import { AccessGate } from './access-gate.js';
 
 export interface GateSettings {
-  /** A file; '' for none. */
+  /** Path of the access policy file, or an empty string for none. */
   access: string;
   audit: AuditLevel;
-  /** The cluster says who may do what, and until it has nobody is let in. */
+  /** Whether to reject all requests until the cluster has distributed an access policy. */
   waitForAccess: boolean;
 }
 
 export interface GateParts {
-  /** Of the cluster; null if it has none. */
+  /** The cluster keys, or null if the cluster has none. */
   keys: ClusterKeys | null;
-  /** What the cluster says; undefined where a file does. */
+  /** Holds the policy that the cluster distributes. Undefined if the policy comes from a file. */
   kept: AccessStore | undefined;
   metrics: Metrics;
   logger: Logger;
   /** Receives the problems of the access policy. */
   rejected?: RejectedConfiguration;
-  /** Told how clients may speak, where the cluster says it. */
+  /** Client TLS settings. A policy from the cluster can change the mode. */
   tls: { mode: TlsMode };
-  /** Which knows how many there are. */
+  /** Provides the ring, from which the number of workers is read. */
   worker: { ring(): RingRecord | null };
 }
 

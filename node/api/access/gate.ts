@@ -1,4 +1,4 @@
-/** Who may ask for what. There is none where everybody may do everything. */
+/** Authorizer interface and client identity types. Without an authorizer, all requests are allowed. */
 import { KvorumError } from '../../../core/errors.js';
 import { verbs } from '../../../core/access/rights.js';
 import type { Need, Rights } from '../../../core/access/rights.js';
@@ -8,53 +8,55 @@ import type { Call } from '../calls.js';
 import type { Allowance } from './token-bucket.js';
 
 export interface Identity {
-  /** Whom the store takes the client for. */
+  /** Human-readable name of the authenticated identity. */
   subject: string;
-  /** Names of the documents that allow something to it. */
+  /** Names of the access policies that apply to this identity. */
   access: readonly string[];
   rules: readonly AccessRule[];
 }
 
-/** Where nobody is asked who he is. */
+/** Identity of all clients when authentication is disabled. */
 export const everybody: Identity = { subject: 'everybody', access: [], rules: [{ keys: ['*'], verbs }] };
 
-/** Somebody who has shown who he is. */
+/** An authenticated client. */
 export interface KnownClient extends Identity {
   rights: Rights;
-  /** Of the rules by which it is so. */
+  /** Generation of the access policy from which this client's permissions were derived. */
   round: number;
-  /** Milliseconds since 1970: until then the credential counts. */
+  /** Expiry time of the credential, in Unix milliseconds. */
   endsAt: number;
-  /** Null if nobody has signed anything. */
+  /** Verified token claims, or null if the credential is not a signed token. */
   signed: SignedClaims | null;
-  /** Null: it may ask for as much as it likes. */
+  /** Rate limit state, or null if the client is unlimited. */
   allowance: Allowance | null;
 }
 
-/** Whoever comes by the local door and shows no token. */
+/** Identity of a client that uses the loopback authentication bypass without a token. */
 export const localPerson: Identity = {
   subject: 'somebody whom Kubernetes lets into the pod',
   access: [],
   rules: [{ keys: ['*'], verbs }],
 };
 
-/** What one connection said of its client last, and who that is. */
+/** Per-connection cache of the last `Authorization` header and the client that it identified. */
 export interface ClientMemory {
   authorization: string | null;
   client: KnownClient | null;
 }
 
-/** What a request says of its client. */
+/** The authentication context of one request. */
 export interface Visit {
-  /** The field of that name; null if there is none. */
+  /** The `Authorization` header, or null if it is absent. */
   authorization: string | null;
-  /** It came by the local door: Kubernetes has checked who may do that. */
+  /**
+   * Whether the loopback authentication bypass applies. Kubernetes has already authorized access to the pod.
+   */
   isLocal?: boolean;
-  /** '' if it has no name. */
+  /** The request ID, or an empty string if there is none. */
   requestId: string;
-  /** Of the other end of the connection. */
+  /** Remote address of the connection. */
   address: string;
-  /** The gate's own: the same client comes again and again. */
+  /** Cache used by the authorizer, because requests on a connection usually come from the same client. */
   memory?: ClientMemory;
   /**
    * Set by {@link Gate.check}: the client that this request is charged and attributed to, even if its token
@@ -64,7 +66,7 @@ export interface Visit {
 }
 
 export interface Gate {
-  /** Nobody is asked who he is. */
+  /** Whether authentication is disabled. */
   readonly isOpen: boolean;
   /**
    * Authenticates and authorizes a request. Charges nothing, so it may be called repeatedly.
@@ -97,15 +99,15 @@ export interface Gate {
    * @param status - The HTTP status; undefined if there is none, as for a row of an import.
    */
   answered(visit: Visit, call: Call, status: number | undefined, responseBytes?: number): void;
-  /** `address`: of the client. Throws `KvorumError` if nobody is known by that. */
+  /** Authenticates the client at `address`. Throws `KvorumError` if the credential is not accepted. */
   identify(authorization: string | null, address: string): Identity;
-  /** Once it is known what a token is worth that has not been seen before. Never rejects. */
+  /** Resolves once any pending signature verification of the token has finished. Never rejects. */
   proved(authorization: string | null, address: string): Promise<void>;
-  /** Calls whenever somebody may have more rights or fewer. */
+  /** Registers a callback that runs whenever permissions may have changed. */
   onChange(changed: () => void): void;
 }
 
-/** A signature has to be checked first, which takes a moment: the same question then has an answer. */
+/** Thrown while a token's signature is being verified. Repeat the check after `proof` resolves. */
 export class NotProvedYet extends KvorumError {
   constructor(readonly proof: Promise<void>) {
     super('unauthenticated', 'Nothing was applied. Your token has not been checked yet: ask again.');

@@ -1,7 +1,6 @@
 /**
- * Who is it? From what a request says of its client to whom the store takes it for. The same token comes
- * again and again, so each is looked at once: its hash is looked up, or its signature checked, as long as the
- * rules are the same and it has not expired.
+ * Authenticates bearer tokens, by hash lookup or signature verification. Results are cached until the token
+ * expires or the access policy changes.
  */
 import { Rights } from '../../../core/access/rights.js';
 import { KvorumError } from '../../../core/errors.js';
@@ -22,22 +21,22 @@ import { ProofTurns } from './proof-turns.js';
 import { Allowance } from './token-bucket.js';
 
 export interface KnownClientsOptions {
-  /** The header field is that of a process of this cluster. */
+  /** Returns whether an `Authorization` header carries this cluster's internal token. */
   isOwn(authorization: string): boolean;
-  /** How somebody gets a token, as a sentence. */
+  /** Instructions for obtaining a token, appended to authentication errors. */
   help: string;
-  /** Milliseconds since 1970. */
+  /** Returns the wall-clock time, in Unix milliseconds. */
   wall(): number;
-  /** Monotonic milliseconds. */
+  /** Returns the monotonic time, in milliseconds. */
   now(): number;
-  /** Of the cluster, among whom limits are shared. */
+  /** Returns the number of workers among which rate limits are divided. */
   workers(): number;
 }
 
 const knownMax = 10_000;
 const refusedMax = 1_000;
 const secondMs = 1_000;
-/** For those who were forgotten because there were too many. */
+/** Delay until clients evicted from a full cache are rechecked, since their expiry is no longer tracked. */
 const recheckMs = 10_000;
 
 const views: readonly AccessRule[] = [{ keys: [], verbs: ['view'] }];
@@ -46,22 +45,22 @@ export class KnownClients {
   private grants: readonly Grant[] = [];
   private tokens = new SignedTokens([]);
   private round = 0;
-  /** By the hash of their tokens. */
+  /** Authenticated clients, by token hash. */
   private readonly known = new Map<string, KnownClient>();
   private readonly proofs = new Map<string, Promise<void>>();
-  /** By whom they are for: a ServiceAccount has many tokens, and one limit. */
+  /** Rate limits by subject, because all tokens of a ServiceAccount share one limit. */
   private readonly allowances = new Map<string, Allowance>();
   /** The error with which the verification of a token failed, by the hash of the token. */
   private readonly refused = new Map<string, unknown>();
   private readonly turns = new ProofTurns();
-  /** Exact to a second, so that no request asks a clock. */
+  /** Cached wall-clock time, updated every second so that requests need not read the clock. */
   private now: number;
   private nextEnd = Infinity;
   private seconds: NodeJS.Timeout | null = null;
 
   constructor(
     private readonly options: KnownClientsOptions,
-    /** A credential has come to its end. */
+    /** Called when a credential may have expired. */
     private readonly ended: () => void,
   ) {
     this.now = options.wall();
@@ -73,13 +72,13 @@ export class KnownClients {
     this.round += 1;
     this.refused.clear();
     this.allowances.clear();
-    // Who has proved who he is has not lost that with the rules.
+    // Keep verified signatures that remain valid, so that a policy change does not force reverification.
     for (const [hash, client] of this.known)
       if (client.signed === null || !this.tokens.isValid(client.signed)) this.known.delete(hash);
     if (issuers.length > 0) this.seconds ??= setInterval(() => this.second(), secondMs).unref();
   }
 
-  /** `address`: of the client. Throws `KvorumError` if nobody is known by that. */
+  /** Authenticates the client at `address`. Throws `KvorumError` if the credential is not accepted. */
   identify(authorization: string | null, memory: ClientMemory, address: string): KnownClient {
     const last = memory.client;
     if (last !== null && memory.authorization === authorization && this.isCurrent(last)) return last;
@@ -174,7 +173,9 @@ export class KnownClients {
     return { ...client, subject: `${client.access.join(' and ')}, by ${tokenName(tokenSha256)}` };
   }
 
-  /** Whoever that is, it is somebody: without any rule for it, it may do nothing. */
+  /**
+   * Creates the client for a verified token. If no rule matches, it is authenticated but has no permissions.
+   */
   private bySignature(signed: SignedClaims): KnownClient {
     const { serviceAccount, issuer, claims } = signed;
     const subject =
@@ -227,30 +228,30 @@ export class KnownClients {
   }
 }
 
-/** Somebody whom no rule names. */
+/** Creates a client for a built-in identity, with no expiry and no rate limit. */
 export function unlimited(identity: Identity): KnownClient {
   const rights = new Rights(identity.rules.map(ruleOf));
   return { ...identity, rights, round: 0, endsAt: Infinity, signed: null, allowance: null };
 }
 
-/** Its keys, with the client's own namespace in them. */
+/** Substitutes the client's namespace for the placeholder in a rule's key patterns. */
 function inNamespace(rule: AccessRule, namespace: string | null): AccessRule {
   if (namespace === null) return rule;
   return { ...rule, keys: rule.keys.map((key) => key.replaceAll(ownNamespace, namespace)) };
 }
 
-/** '' if there is none. */
+/** Extracts the bearer token, or returns an empty string if there is none. */
 function bearerIn(authorization: string): string {
   return /^Bearer {1,4}(\S+)$/i.exec(authorization)?.[1] ?? '';
 }
 
-/** Of somebody who is not known. */
+/** Returns the audit log name of an unauthenticated client. */
 export function strangerName(authorization: string | null): string {
   const token = bearerIn(authorization ?? '');
   return token === '' ? 'nobody' : tokenName(hashOfToken(token));
 }
 
-/** Enough to find it among the rules. */
+/** Names a token by a hash prefix that is long enough to find it in the policy. */
 function tokenName(hash: string): string {
   return `the token with the hash ${hash.slice(0, 8)}…`;
 }

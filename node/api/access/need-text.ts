@@ -1,16 +1,16 @@
-/** What a call needs, for people and for the audit log. */
+/** Describes a required permission for error messages and the audit log. */
 import { Buffer } from 'node:buffer';
 import type { Need } from '../../../core/access/rights.js';
 import { endOfPrefix, firstPlace } from '../../../core/protocol/key-range.js';
 
 const shownMax = 200;
 
-/** One key, all that begin alike, or a range. Nothing: the store as a whole. */
+/** The scope of a permission: one key, a prefix or a range. Empty for cluster-wide permissions. */
 export interface KeysNamed {
   key?: string;
   prefix?: string;
   from?: string;
-  /** Not included. */
+  /** Exclusive upper bound. */
   to?: string;
 }
 
@@ -25,7 +25,7 @@ export function namesOf({ keys }: Need): KeysNamed {
   return { from: isFirst ? '' : textOf(start), ...(end === null ? {} : { to: textOf(end) }) };
 }
 
-/** Such as `read "shop/1"`. */
+/** Formats a permission, for example `read "shop/1"`. */
 export function needText(need: Need): string {
   const { key, prefix, from, to } = namesOf(need);
   const quoted = (text: string) => JSON.stringify(text.slice(0, shownMax));

@@ -18,7 +18,7 @@ export function needsOf(call: Call): readonly Need[] {
     case 'watch':
       return permissionsOfWatch(call);
     case 'explain':
-      // How its partition is, which says nothing of the key.
+      // The response describes only the key's partition and reveals nothing about the key itself.
       return [call.isOwn ? { verb: 'view', keys: null } : { verb: 'read', keys: call.key }];
     case 'view':
       return [{ verb: 'view', keys: null }];

@@ -1,4 +1,4 @@
-/** The gate for calls that express serves. */
+/** Authorization for requests served by Express. */
 import type { Express, Request } from 'express';
 import { KvorumError } from '../../../core/errors.js';
 import { isLoopback } from '../../../platform/http/browser-guard.js';
@@ -33,7 +33,10 @@ export function permit(gate: Gate | null, request: Request, call: Call): Visit {
   return visit;
 }
 
-/** Before all routes: whether a request came by the local door. */
+/**
+ * Installs middleware that records whether the loopback authentication bypass applies. Call before adding
+ * routes.
+ */
 export function noteLocal(app: Express, door: LocalDoor): void {
   app.use(({ socket, headers }, { locals }, next) => {
     const { host = null, origin = null } = headers;
@@ -47,9 +50,11 @@ export function isLocal({ res }: Request): boolean {
   return res?.locals.isLocal === true;
 }
 
-/** Null if there is none. Throws `malformed-header`. */
+/**
+ * Returns the `Authorization` header, or null if it is absent. Throws `malformed-header` if it is repeated.
+ */
 export function authorizationOf(request: Request): string | null {
-  // Node itself hands out the first of several.
+  // `request.headers` would silently keep only the first of several.
   const [authorization = null, ...others] = request.headersDistinct.authorization ?? [];
   if (others.length === 0) return authorization;
   throw new KvorumError('malformed-header', 'Authorization is given more than once');

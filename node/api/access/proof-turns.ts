@@ -1,11 +1,11 @@
 /**
- * Tokens whose signature is checked, so many in a second: each costs as much as several requests. Whoever
- * sends forged ones has soon used up what he may, and not what all others need.
+ * Rate limiter for token signature verification, which costs as much as several requests. An address that
+ * sends forged tokens is blocked before it can exhaust the budget that all clients share.
  */
 import { KvorumError } from '../../../core/errors.js';
 
 const perSecondMax = 200;
-/** From one address. Clients that mean well have none. */
+/** Failed verifications after which an address is blocked. Legitimate clients cause none. */
 const forgedMax = 20;
 const forgottenAfterSeconds = 10;
 
@@ -14,7 +14,7 @@ export class ProofTurns {
   private readonly forged = new Map<string, number>();
   private seconds = 0;
 
-  /** Throws `KvorumError` if there is no turn left. */
+  /** Consumes one verification. Throws `overloaded` if the limit is reached or the address is blocked. */
   take(address: string): void {
     if (this.begun >= perSecondMax || (this.forged.get(address) ?? 0) >= forgedMax)
       throw new KvorumError('overloaded', 'Nothing was applied: too many tokens are new here.');
@@ -25,7 +25,7 @@ export class ProofTurns {
     this.forged.set(address, (this.forged.get(address) ?? 0) + 1);
   }
 
-  /** To be called once in a second. */
+  /** Advances the rate limit windows. Must be called once per second. */
   second(): void {
     this.begun = 0;
     this.seconds += 1;

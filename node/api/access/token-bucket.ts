@@ -1,6 +1,6 @@
 /**
- * What somebody may still ask for: as much as a second brings, and no more than that is saved up. Whoever
- * took more than there was waits until it has come in again.
+ * Token bucket rate limiting, with a burst size of one second's worth of tokens. The balance can go negative,
+ * in which case the client must wait until it has been refilled.
  */
 import type { SubjectLimits } from '../../../platform/access/subject-limits.js';
 
@@ -10,7 +10,7 @@ export class TokenBucket {
   private left: number;
 
   constructor(
-    /** It may change. */
+    /** Refill rate, which may be changed at any time. */
     public perSecond: number,
     private at: number,
   ) {
@@ -35,7 +35,10 @@ export class TokenBucket {
   }
 }
 
-/** Of one client at one of several workers, each of which gives its share: there may be more of them soon. */
+/**
+ * One client's rate limits on this worker: an equal share of its cluster-wide limits, which follows the
+ * worker count.
+ */
 export class Allowance {
   private readonly requests: TokenBucket;
   private readonly bytes: TokenBucket;
@@ -43,7 +46,7 @@ export class Allowance {
 
   constructor(
     private readonly limits: SubjectLimits,
-    /** 0 while that is not known. */
+    /** Returns the number of workers, or 0 if it is not known yet. */
     private readonly workers: () => number,
     private readonly now: () => number,
   ) {

@@ -1,4 +1,4 @@
-/** `/v1/kv` and `/v1/kv/{key}` in the contract. */
+/** `/v1/kv` and `/v1/kv/{key}` in the OpenAPI specification. */
 import { delaySecondsMax } from '../../../core/protocol/queue.js';
 import { maxAttemptsLimit } from '../../../core/protocol/retry-policy.js';
 import {
@@ -119,7 +119,10 @@ const postOperation = (by: string) => ({
   },
 });
 
-/** `by`: ends the names of the calls, which are those of functions in generated clients. */
+/**
+ * Returns the single-key path item. `by` is a suffix for the operation IDs, which name functions in generated
+ * clients.
+ */
 export const keyOperations = (parameter: object, by: string) => ({
   parameters: [parameter],
   get: {

@@ -1,4 +1,4 @@
-/** The calls for many keys in the contract. */
+/** Multi-key operations in the OpenAPI specification. */
 import { delimiterBytesMax } from '../../../core/protocol/range-read.js';
 import { batchKeyLengthMax } from '../batch/batch-body.js';
 import {
@@ -26,7 +26,7 @@ const range = [
   query('start', 'Instead of `prefix`: the first key that counts.', prefixSchema),
   query('end', 'The first key behind the range.', keySchema),
 ];
-/** Either the answers to all operations, or a problem with the request as a whole. */
+/** A batch response: either per-operation results, or an error for the entire request. */
 const results = (description: string) => ({
   description,
   content: { ...json('BatchResults'), 'application/problem+json': json('Problem')['application/json'] },

@@ -1,6 +1,6 @@
 /**
- * The contract, served at `/openapi.json`. Tests check real replies against it, so it cannot drift from what
- * is served.
+ * The OpenAPI specification, served at `/openapi.json`. Tests validate real responses against it to prevent
+ * drift.
  */
 import type { ErrorCode } from '../../../core/errors.js';
 import { dataRoutes } from '../data-routes.js';
@@ -40,7 +40,7 @@ const activity = {
   ],
 };
 
-/** Answered without asking who it is: nothing of the store is in them. */
+/** Paths that require no authentication because they expose no stored data. */
 const openPaths = new Set([
   '/livez',
   '/readyz',
@@ -55,7 +55,7 @@ interface Operation {
   responses: Record<string, object>;
 }
 
-/** All others ask for a token where the store has rules. */
+/** Adds bearer authentication and its error responses to all paths except `openPaths`. */
 function guarded<Paths extends Record<string, object>>(paths: Paths): Paths {
   const refusals = problems(
     ...(['unauthenticated', 'forbidden', 'tls-required', 'foreign-page'] as const),

@@ -1,6 +1,6 @@
 /**
- * The contract once more, in OpenAPI 3.0.3: many generators of clients know 3.1 badly or not at all. What 3.1
- * says with words of JSON Schema is said with those that 3.0 has.
+ * Converts the specification to OpenAPI 3.0.3, because many client generators have poor or no support for
+ * 3.1. JSON Schema keywords are translated to their 3.0 equivalents.
  */
 import { openApiDocument } from './openapi.js';
 
@@ -26,6 +26,6 @@ function inOldWords(value: Json): Json {
 export const openApi30Document: Omit<typeof openApiDocument, 'info'> & { info: object } = {
   ...(inOldWords(JSON.parse(JSON.stringify(openApiDocument)) as Json) as unknown as typeof openApiDocument),
   openapi: '3.0.3',
-  // 3.0 knows no identifiers of licences.
+  // OpenAPI 3.0 has no license `identifier` field.
   info: { ...openApiDocument.info, license: { name: openApiDocument.info.license.name } },
 };

@@ -1,4 +1,4 @@
-/** What several calls of the contract have in common: parameters, headers, problems. */
+/** Parameters, headers and error responses shared by operations in the OpenAPI specification. */
 import { errorKinds } from '../../../core/errors.js';
 import type { ErrorCode } from '../../../core/errors.js';
 import { keySchema, versionPattern } from './schema-parts.js';
@@ -37,7 +37,7 @@ const retryAfter = {
   schema: { type: 'string', pattern: '^[0-9]+$' },
 };
 
-/** Problems of several codes, by status. */
+/** Returns OpenAPI responses for the error codes, grouped by HTTP status. */
 export function problems(...codes: ErrorCode[]): Record<string, object> {
   const byStatus = new Map<number, ErrorCode[]>();
   for (const code of codes) {

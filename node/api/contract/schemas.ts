@@ -1,6 +1,6 @@
 /**
- * The shapes of the bodies in the contract, as JSON Schema (the dialect of OpenAPI 3.1).
- * Without null, `anyOf` and lists of types, which generators of clients read each in its own way.
+ * JSON Schemas (OpenAPI 3.1 dialect) of the API's message bodies. They avoid null, `anyOf` and type lists,
+ * which client generators interpret inconsistently.
  */
 import { errorKinds } from '../../../core/errors.js';
 import { configurationKinds } from '../../../core/protocol/configuration-kind.js';

@@ -1,4 +1,4 @@
-/** `/v1/history`: which versions a key had, the newest first, as far as the history reaches back. */
+/** `/v1/history`: lists the retained versions of a key, latest first. */
 import { Buffer } from 'node:buffer';
 import { KvorumError } from '../../../core/errors.js';
 import { keyBytesMost } from '../../../core/limits.js';

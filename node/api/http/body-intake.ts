@@ -1,12 +1,15 @@
-/** The bodies that come over one connection, one after the other, within what all connections may hold. */
+/**
+ * Receives the request bodies of one connection in sequence, within a memory budget shared by all
+ * connections.
+ */
 import type { Endpoint } from '../endpoint.js';
 import { ChunkedBody, SizedBody, wholeBody } from './body.js';
 import type { Body } from './body.js';
 import type { RequestHead } from './request-head.js';
 
-/** What the bodies of all connections take. */
+/** Memory budget for the request bodies of all connections. */
 export interface BodyMemory {
-  /** Throws `overloaded` if there are too many. */
+  /** Reserves memory. Throws `overloaded` if the budget is exhausted. */
   reserve(bytes: number): void;
   release(bytes: number): void;
 }
@@ -17,7 +20,7 @@ export class BodyIntake {
 
   constructor(private readonly memory: BodyMemory) {}
 
-  /** Most bodies are small and there already: they need no buffer to grow in. Null if this one is not. */
+  /** Fast path for a body that has already arrived in full, as most do. Returns null otherwise. */
   takeAtOnce({ expect, contentLength }: RequestHead, unread: Buffer): Uint8Array | null {
     return expect !== null || contentLength === null ? null : wholeBody(contentLength, unread);
   }
@@ -29,12 +32,12 @@ export class BodyIntake {
       : new SizedBody(head.contentLength ?? 0, budget);
   }
 
-  /** Takes what belongs to the body; answers how many of the bytes that was. Throws `KvorumError`. */
+  /** Consumes the bytes that belong to the body and returns their count. Throws `KvorumError`. */
   push(bytes: Buffer): number {
     return this.body?.push(bytes) ?? 0;
   }
 
-  /** The body, once it is whole; its memory stays taken until `release`. */
+  /** Returns the body, or null if it is incomplete. Its memory stays reserved until `release`. */
   take(): Uint8Array | null {
     if (this.body?.isWhole !== true) return null;
     const value = this.body.value();

@@ -1,22 +1,21 @@
 /**
- * Bodies while they arrive: of a known length, or in chunks (RFC 9112 section 7.1). Both gather their bytes
- * in one buffer that grows with what has really come, never with what was announced, so that a lie about the
- * length costs nothing.
+ * Incremental readers for fixed-length and chunked request bodies (RFC 9112 section 7.1). The buffer grows
+ * with the bytes received, not the declared length, so a false length cannot exhaust memory.
  */
 import { KvorumError } from '../../../core/errors.js';
 import { allocateCopy } from '../../../core/protocol/byte-arena.js';
 
-/** What was gathered may not go beyond this; throws when it would. */
+/** Memory budget against which buffer growth is charged. */
 export interface BodyBudget {
-  /** Throws `overloaded` if all bodies together would hold more than they may. */
+  /** Reserves memory. Throws `overloaded` if all bodies together would exceed the limit. */
   take(bytes: number): void;
 }
 
 export interface Body {
-  /** Takes what belongs to the body; answers how many of the bytes that was. Throws `KvorumError`. */
+  /** Consumes the bytes that belong to the body and returns their count. Throws `KvorumError`. */
   push(bytes: Buffer): number;
   readonly isWhole: boolean;
-  /** Once it is whole. */
+  /** Returns the body. Call only when `isWhole` is true. */
   value(): Uint8Array;
 }
 
@@ -28,7 +27,7 @@ class GatheredBytes {
 
   constructor(private readonly budget: BodyBudget) {}
 
-  /** `lengthMax`: more than this will never come. */
+  /** Appends bytes. `lengthMax` is an upper bound on the total length and caps the buffer's capacity. */
   push(part: Buffer, lengthMax: number): void {
     const needed = this.length + part.length;
     if (needed > this.bytes.length) this.grow(needed, lengthMax);
@@ -50,7 +49,7 @@ class GatheredBytes {
   }
 }
 
-/** A body that has arrived whole, with the head before it: as small ones do. Null if it has not. */
+/** Returns a copy of the body if `unread` already contains all of it, and null otherwise. */
 export function wholeBody(contentLength: number, unread: Buffer): Uint8Array | null {
   return unread.length < contentLength ? null : allocateCopy(unread.subarray(0, contentLength));
 }
@@ -80,19 +79,21 @@ export class SizedBody implements Body {
   }
 }
 
-/** Size and extensions; trailer fields. They carry nothing that is used here. */
+/** Limits for chunk size lines and trailer fields. Chunk extensions and trailers are ignored. */
 const lineBytesMax = 256;
 const trailerLinesMax = 32;
 const chunkSize = /^([0-9A-Fa-f]{1,8})[ \t]*(?:;[\t\x20-\x7e\x80-\xff]*)?$/;
 const trailerField = /^[!#$%&'*+.^_`|~\w-]+:[\t\x20-\x7e\x80-\xff]*$/;
 
 /**
+ * Decoder for chunked transfer coding.
+ *
  *   size --> data --> endOfData --> size ... --> trailer --> whole
  */
 export class ChunkedBody implements Body {
   private readonly gathered: GatheredBytes;
   private stage: 'size' | 'data' | 'endOfData' | 'trailer' | 'whole' = 'size';
-  /** Of a line that has not ended yet. */
+  /** The incomplete line received so far. */
   private line = '';
   private chunkBytesLeft = 0;
   private trailerLines = 0;

@@ -1,29 +1,29 @@
-/** What one connection, and all together, may cost. Every wait has an end and every buffer a size. */
+/** Resource limits and timeouts of the HTTP server. Every wait and every buffer is bounded. */
 
 export interface HttpBounds {
-  /** Request line and fields together. */
+  /** Maximum combined size of the request line and header fields. */
   headBytesMax: number;
   fieldsMax: number;
   connectionsMax: number;
-  /** Beside those: clients that watch, or read something long. */
+  /** Maximum number of watch and response streams, in addition to `connectionsMax`. */
   streamsMax: number;
-  /** Bodies that have arrived in part, over all connections. */
+  /** Maximum total size of partially received request bodies, across all connections. */
   bufferedBytesMax: number;
-  /** Replies that clients have yet to take, likewise. */
+  /** Maximum total size of responses that clients have not read yet, across all connections. */
   waitingBytesMax: number;
-  /** From the first byte of a request to the end of its head. */
+  /** Timeout from the first byte of a request to the end of its headers. */
   headMs: number;
-  /** For a body to arrive, and longer as long as it comes at this rate. */
+  /** Timeout for a request body. It is extended while data arrives at `bodyBytesPerSecondMin` or faster. */
   bodyMs: number;
   bodyBytesPerSecondMin: number;
   /**
-   * Between requests. Longer than clients keep a connection that they do not use (Go 90 s, curl 118 s): who
-   * ends it first must not be the one who does not know whether a request is on its way.
+   * Keep-alive timeout between requests. It exceeds that of common clients (Go 90 s, curl 118 s) so that the
+   * client closes first, because the server cannot know whether a request is in transit.
    */
   idleMs: number;
-  /** For a client to take some of a reply; each byte that it takes gives it that time anew. */
+  /** Timeout for a client to read more of a response. Any progress restarts it. */
   writeMs: number;
-  /** How long a connection that is to be closed is still read, so that the client gets to see the reply. */
+  /** How long a closing connection keeps reading, so that a TCP reset does not discard the final response. */
   lingerMs: number;
 }
 

@@ -1,8 +1,8 @@
 /**
- * How clients may speak. TLS and plain requests share one port, told apart by their first byte, so that a
- * store can go from one to the other while it is used: `none`, `optional`, `required`.
+ * TLS policy of the client port. TLS and plaintext share the port and are distinguished by the first byte, so
+ * a live cluster can migrate through the modes `none`, `optional` and `required`.
  *
- * Processes of the cluster come by TLS under its key in each of these, and need no certificate.
+ * In every mode, cluster processes can connect with TLS based on the cluster key, without a certificate.
  */
 import type { Socket } from 'node:net';
 import { createSecureContext } from 'node:tls';
@@ -12,13 +12,13 @@ import type { TlsMode } from '../../../platform/configuration/tls-settings.js';
 import type { ClusterKeys } from '../../../platform/stream/cluster-keys.js';
 import type { ServerCertificate } from '../../../platform/tls/server-certificate.js';
 
-/** The first byte of a handshake. No request begins with it. */
+/** First byte of a TLS handshake record. No HTTP request starts with it. */
 export const tlsRecord = 0x16;
 
 const underKey = { minVersion: 'TLSv1.3', ciphers: 'TLS_AES_128_GCM_SHA256' } as const;
 const addressesMax = 20;
 
-/** Requests that came in plain where TLS would have been possible. */
+/** Counts of plaintext requests received while TLS is enabled. */
 export interface PlainRequests {
   served: number;
   refused: number;
@@ -30,7 +30,7 @@ export class ClientTls {
   private readonly keyContext: SecureContext | null;
 
   constructor(
-    /** It may change at any time. */
+    /** May be changed at any time. */
     public mode: TlsMode,
     private readonly certificate: Pick<ServerCertificate, 'context' | 'endsAt'> | null,
     private readonly keys: Pick<ClusterKeys, 'secretOf'> | null,
@@ -38,18 +38,18 @@ export class ClientTls {
     this.keyContext = keys === null ? null : createSecureContext(underKey);
   }
 
-  /** For the next handshake; null if there is nobody to have one with. */
+  /** TLS context for the next handshake, or null if neither a certificate nor a cluster key is in use. */
   get context(): SecureContext | null {
     const own = this.mode === 'none' ? undefined : this.certificate?.context;
     return own ?? this.keyContext;
   }
 
-  /** Of the certificate, in milliseconds since 1970; 0 while there is none. */
+  /** Expiry time of the certificate in Unix milliseconds, or 0 if there is no certificate. */
   get certificateEndsAt(): number {
     return this.certificate?.endsAt ?? 0;
   }
 
-  /** Clients must use TLS, and there is nothing yet to do so with. */
+  /** Whether TLS is required but no certificate is loaded yet. */
   get isClosed(): boolean {
     return this.mode === 'required' && (this.certificate?.context ?? null) === null;
   }
@@ -58,13 +58,13 @@ export class ClientTls {
     return this.keys?.secretOf(identity) ?? null;
   }
 
-  /** Why a client may not go on in plain; null if it may. */
+  /** The error with which plaintext requests are rejected, or null if they are allowed. */
   get plainRefusal(): KvorumError | null {
     if (this.mode !== 'required') return null;
     return new KvorumError('tls-required', 'Nothing was applied: this store answers https:// alone.');
   }
 
-  /** For a request that came in plain. Throws `KvorumError` if it may not. */
+  /** Records a plaintext request. Throws `tls-required` if plaintext is not allowed. */
   admitPlain({ remoteAddress = '' }: Pick<Socket, 'remoteAddress'>): void {
     if (this.addresses.size < addressesMax) this.addresses.add(remoteAddress);
     const refusal = this.plainRefusal;
@@ -72,7 +72,9 @@ export class ClientTls {
     if (refusal !== null) throw refusal;
   }
 
-  /** Whoever is about to demand TLS has to know who does not use it. Answers those since the last call. */
+  /**
+   * Returns and clears the addresses of plaintext clients, which administrators need before requiring TLS.
+   */
   takePlainAddresses(): string[] {
     const taken = [...this.addresses];
     this.addresses.clear();

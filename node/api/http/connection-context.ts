@@ -1,4 +1,4 @@
-/** What the connections of a server share, and what they tell it. */
+/** Shared state and callbacks that the HTTP server provides to its connections. */
 import type { Socket } from 'node:net';
 import type { BrowserGuard } from '../../../platform/http/browser-guard.js';
 import type { LocalDoor } from '../../../platform/http/pod-door.js';
@@ -27,13 +27,13 @@ export interface ConnectionContext<Connection> {
   streams: StreamCount;
   now(): number;
   isLeaving(): boolean;
-  /** A request was answered with 500 or more. */
+  /** Reports a response with a 5xx status. */
   failed(request: FailedRequest): void;
-  /** One was answered without being performed. */
+  /** Reports a request that was rejected without being executed. */
   refused(method: string, status: number): void;
-  /** The socket goes to another reader, which finds `unread` first. */
+  /** Hands the socket to the fallback HTTP server, which must process `unread` first. */
   handOver(socket: Socket, unread: Buffer): void;
-  /** The client speaks TLS, of which `unread` came. */
+  /** Starts a TLS handshake. `unread` holds the handshake bytes received so far. */
   secure(socket: Socket, unread: Buffer): void;
   closed(connection: Connection): void;
 }

@@ -1,16 +1,15 @@
 /**
- * One client's connection: reads requests for keys off the socket, one after the other, and writes the
- * replies in that order. The first request for anything else hands the socket over, with all its unread
- * bytes, to Node's own HTTP server. So does a client that begins to speak TLS: its requests come on a socket
- * within this one, over a connection of their own.
+ * HTTP/1.1 connection for data routes. Reads requests sequentially and responds in order. On the first
+ * request for any other route, hands the socket and its unread bytes to the Node.js HTTP server. On a TLS
+ * handshake, hands the socket to the TLS layer, which creates a new `Connection` for the decrypted stream.
  *
  *   head --> body --> performing --> writing --> head ...
  *     \________\___________\______________\____> closing --> closed
  *
- * A reply that is written bit by bit is `streaming` between performing and the next head.
+ * A streamed response uses the state `streaming` between `performing` and the next `head`.
  *
- * A request is performed only when it has arrived whole. While one is performed no further one is read: what
- * a client sends ahead waits, first in a bounded buffer, then in its own.
+ * A request is executed only after it has been fully received, and only one at a time. Pipelined requests
+ * wait in a bounded buffer. When it is full, backpressure is applied to the client.
  */
 import { Buffer } from 'node:buffer';
 import type { Socket } from 'node:net';
@@ -37,7 +36,7 @@ const nothing = Buffer.alloc(0);
 const emptyValue = new Uint8Array(0);
 const headEnd = Buffer.from('\r\n\r\n');
 const continueLine = 'HTTP/1.1 100 Continue\r\n\r\n';
-/** More than this unread while a request is performed, and the socket is read no further. */
+/** Amount of buffered pipelined data above which the socket is paused. */
 const aheadBytesMax = 64 * 1024;
 const discardedBytesMax = 8 * 1024 * 1024;
 
@@ -51,7 +50,7 @@ export class Connection {
   private stream: ReplyStream | null = null;
   private readonly body: BodyIntake;
   private discarded = 0;
-  /** The client will send nothing more. */
+  /** Whether the client has closed its sending side. */
   private isEnded = false;
   private isAdvancing = false;
   private readonly bytes: SocketBytes;
@@ -59,7 +58,7 @@ export class Connection {
   constructor(
     private readonly socket: Socket,
     private readonly context: ConnectionContext<Connection>,
-    /** There are as many connections as may be served: no key is told over this one. */
+    /** Whether this connection exceeds the connection limit. If so, data requests are rejected. */
     private readonly isSpare: boolean,
   ) {
     this.deadline = context.now() + context.bounds.idleMs;
@@ -73,17 +72,17 @@ export class Connection {
     socket.on('timeout', this.onStandstill);
   }
 
-  /** Nothing of a request has arrived, and no reply is outstanding. */
+  /** Whether no request bytes are buffered and no response is outstanding. */
   get isIdle(): boolean {
     return this.state === 'head' && this.unread.length === 0;
   }
 
-  /** It has said that nothing more comes, or was cut. */
+  /** Whether the client has half-closed the connection or the connection is closed. */
   get isGone(): boolean {
     return this.isEnded || this.state === 'closed';
   }
 
-  /** While it is idle: when that ends it. */
+  /** Time at which the idle timeout expires. Meaningful only while `isIdle`. */
   get idleUntil(): number {
     return this.deadline;
   }
@@ -100,7 +99,9 @@ export class Connection {
     else this.stream.abort();
   }
 
-  /** Somebody has other rights: what goes on for long ends if its client may not have it any more. */
+  /**
+   * Reauthorizes the current request after a permission change, and terminates it if it is no longer allowed.
+   */
   recheck(): void {
     const goesOn = this.state === 'body' || this.state === 'performing' || this.state === 'streaming';
     const refusal = goesOn ? this.request.lostRight() : null;
@@ -111,7 +112,7 @@ export class Connection {
     this.stream?.stop();
   }
 
-  /** Called now and then; deadlines are as exact as that. */
+  /** Enforces the current deadline. Timeouts are only as precise as the interval between calls. */
   sweep(now: number): void {
     if (now < this.deadline) return;
     if (this.isIdle) this.close();
@@ -131,7 +132,7 @@ export class Connection {
     this.unread = this.unread.length === 0 ? chunk : Buffer.concat([this.unread, chunk]);
     if (this.state === 'head' || this.state === 'body') this.advance();
     else if (this.unread.length > aheadBytesMax) this.socket.pause();
-    // The chunk is overwritten by the next one, of whichever connection.
+    // Copy the remainder, because the receive buffer is reused across all connections.
     if (this.unread.length > 0 && this.unread.buffer === chunk.buffer) this.unread = Buffer.from(this.unread);
   };
 
@@ -166,7 +167,7 @@ export class Connection {
     this.advance();
   };
 
-  /** Goes on as long as there is something to read and somebody to read it. */
+  /** Runs the parser until it needs more input or must wait for a response. */
   private advance(): void {
     if (this.isAdvancing) return;
     this.isAdvancing = true;
@@ -242,7 +243,7 @@ export class Connection {
         else this.unread = value.length === this.unread.length ? nothing : this.unread.subarray(value.length);
       }
     } catch (error) {
-      // The body that follows is not read, so nothing after it can be.
+      // The body is left unread, so the connection cannot be reused.
       if (hasBody) this.refuse(this.request.errorOf(error));
       else this.reply(this.request.refusal(this.request.errorOf(error)));
       return true;
@@ -284,12 +285,12 @@ export class Connection {
 
   private perform(served: ServedRoute, body: Uint8Array): void {
     this.state = 'performing';
-    // The store keeps its own deadline and always answers.
+    // The service enforces its own deadline and always responds.
     this.deadline = Infinity;
     this.request.perform(served, body, (reply) => this.reply(reply));
   }
 
-  /** An answer after which the connection's bytes can no longer be trusted, or no longer be waited for. */
+  /** Sends an error and closes the connection, for when further input cannot be parsed or waited for. */
   private refuse(error: KvorumError): void {
     this.isKept = false;
     this.reply(this.request.refusal(error));
@@ -322,7 +323,7 @@ export class Connection {
     return new KvorumError('overloaded', 'Too many clients watch this worker already.');
   }
 
-  /** After a reply. `isTaken`: nothing of it waits here for the client. */
+  /** Continues after a response. `isTaken` is false if the socket signaled backpressure. */
   private goOn(close: boolean, isTaken: boolean): void {
     if (close) {
       this.close();
@@ -360,8 +361,8 @@ export class Connection {
   }
 
   /**
-   * After the last reply, however long the client takes for it. What it still sends is read and dropped for a
-   * while: closing with bytes unread would reset the connection, and the client might never see the reply.
+   * Performs a lingering close: flushes the last response, and discards input for `lingerMs` afterwards.
+   * Closing with unread input would reset the connection, and the client might lose the response.
    */
   private close(): void {
     this.state = 'closing';
@@ -375,7 +376,7 @@ export class Connection {
     if (this.socket.isPaused()) this.socket.resume();
   }
 
-  /** Another reader goes on. */
+  /** Detaches from the socket and passes it to `reader` with the unread bytes. */
   private leaveTo(reader: (socket: Socket, unread: Buffer) => void): void {
     const { socket, unread } = this;
     this.bytes.release();
@@ -391,5 +392,5 @@ export class Connection {
   }
 }
 
-/** A broken connection is nobody's failure; `close` follows. */
+/** Socket errors need no handling, because a `close` event follows. */
 const ignoreError = (): void => undefined;

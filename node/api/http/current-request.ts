@@ -1,6 +1,6 @@
 /**
- * The request that a connection is at: what it asks for, whether its client may have that, and by which name
- * it goes.
+ * State of the request that a connection is processing: the parsed request, its authorization and its request
+ * ID.
  */
 import type { Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
@@ -28,30 +28,30 @@ type Context = Pick<
 export class CurrentRequest implements Visit, Caller {
   method = '';
   served: ServedRoute | null = null;
-  /** What the client calls its request; '' if it does not. */
+  /** Client-supplied request ID, or an empty string. */
   requestId = '';
   authorization: string | null = null;
   traceparent: string | null = null;
   bodyBytes = 0;
   authorized: Tagged | null = null;
-  /** Goes on from one request of the connection to the next. */
+  /** Authentication cache that persists across the connection's requests. */
   readonly memory: ClientMemory = { authorization: null, client: null };
   client: KnownClient | null = null;
   /** Read when the connection opens, because a closed socket has no remote address. */
   readonly address: string;
   isLocal = false;
-  /** The connection ends at an address that only this machine has. */
+  /** Whether the connection uses a loopback address. */
   readonly isLoopback: boolean;
   private readonly isSecure: boolean;
-  /** Of the page that asks, if one does. */
+  /** The `Origin` header of a browser request, or null. */
   private origin: string | null = null;
-  /** What the route's endpoint has understood of the request. */
+  /** The request as parsed by the route's endpoint. */
   private call: Call | null = null;
-  /** The client's token is new here: the request is performed once it has been checked. */
+  /** Pending verification of a new token, which must finish before the request is executed. */
   private proof: Promise<void> | null = null;
   /** The request was passed to `KvService.execute`, which audits it. */
   private isExecuted = false;
-  /** Of a request that waits: answers it now. */
+  /** Completes a pending long poll immediately. Null if the request is not waiting. */
   endWaiting: (() => void) | null = null;
 
   constructor(
@@ -77,7 +77,7 @@ export class CurrentRequest implements Visit, Caller {
     return this.call !== null && mayWrite(this.call);
   }
 
-  /** Whatever it asks for. Throws `KvorumError` if it may not come in plain. */
+  /** Applies the transport checks common to all routes. Throws `tls-required` if plaintext is not allowed. */
   enter(head: RequestHead): void {
     const { door, tls } = this.context;
     this.method = head.method;
@@ -108,7 +108,7 @@ export class CurrentRequest implements Visit, Caller {
     this.endWaiting = null;
   }
 
-  /** Throws `KvorumError` if the request can be refused before its body is read. */
+  /** Parses and authorizes the request head. Throws `KvorumError` to reject it before the body is read. */
   accept(served: ServedRoute, head: RequestHead, target: SplitTarget): void {
     const call = served.accept(head, target);
     this.proof = this.proofFor(call);
@@ -150,7 +150,7 @@ export class CurrentRequest implements Visit, Caller {
     } catch (error) {
       return respond(this.refusal(this.errorOf(error)));
     }
-    // It is needed as long as the answer lasts: rights can be lost, and rules come into force.
+    // Keep the request until the response ends, so that it can be reauthorized if the policy changes.
     this.call = call;
     this.isExecuted = endpoint.executesCommands === true;
     try {
@@ -161,7 +161,7 @@ export class CurrentRequest implements Visit, Caller {
     }
   }
 
-  /** It is known by now who the client is. */
+  /** Resumes a request after its token verification has finished. */
   private performProved(
     served: ServedRoute,
     call: Call,
@@ -177,7 +177,7 @@ export class CurrentRequest implements Visit, Caller {
     this.perform(served, body, respond);
   }
 
-  /** Why its client may not have any more of what it was allowed at first; null if it may. */
+  /** Reauthorizes the request. Returns the error if it is no longer allowed, and null otherwise. */
   lostRight(): KvorumError | null {
     const refusal = this.isSecure || this.isLocal ? null : this.context.tls.plainRefusal;
     if (refusal !== null || this.call === null || this.proof !== null) return refusal;
@@ -215,7 +215,7 @@ export class CurrentRequest implements Visit, Caller {
     if (this.call !== null && !this.isExecuted) this.context.service.record(this, this.call, reply);
   }
 
-  /** What the client has named, and what has failed, goes by a name; pages are told that they may read it. */
+  /** Adds CORS headers, and a request ID if the client sent one or the status is 5xx. */
   addFields(reply: Reply): void {
     const { status, code = '' } = reply;
     if (this.requestId !== '' || status >= 500) {

@@ -1,4 +1,4 @@
-/** Connections whose clients have begun to speak TLS, until it is their turn to have an answer. */
+/** Queues incoming TLS handshakes until the rate limiter admits them. */
 import type { Socket } from 'node:net';
 import type { RequestFaults } from '../../../platform/http/request-faults.js';
 import { HandshakeTurns } from '../../../platform/tls/handshake-turns.js';
@@ -8,13 +8,13 @@ import type { ClientTls } from './client-tls.js';
 export interface HandshakesOptions {
   tls: ClientTls;
   faults: RequestFaults;
-  /** From its turn on. */
+  /** Handshake timeout, counted from when the handshake leaves the queue. */
   withinMs: number;
-  /** What is read from it is what the client means. */
+  /** Receives the TLS socket, from which decrypted data can be read. */
   begun: (socket: Socket) => void;
 }
 
-/** Before it has an answer a client sends one greeting. */
+/** Maximum bytes buffered for a queued handshake. A client sends only a ClientHello before the response. */
 const unansweredBytesMax = 64 * 1024;
 
 export class Handshakes {
@@ -27,14 +27,14 @@ export class Handshakes {
     return this.waiting.size;
   }
 
-  /** `unread`: what came of it so far. */
+  /** Queues a handshake. `unread` holds the bytes received so far. */
   begin(socket: Socket, unread: Buffer): void {
     let received = unread;
     const take = (chunk: Buffer) => {
       received = Buffer.concat([received, chunk]);
       if (received.length > unansweredBytesMax) socket.destroy();
     };
-    // It has gone elsewhere: an answer to it would cost the next one its turn.
+    // The client has given up, so do not spend a handshake slot on it.
     const leave = () => socket.destroy();
     this.waiting.add(socket);
     socket.on('error', () => undefined);

@@ -1,7 +1,7 @@
 /**
- * The head of a request, strictly by RFC 9112: CRLF and nothing else ends a line, no space before a colon, no
- * folded lines, one Host, one length. Where a lenient reader would guess, this one refuses: two programs that
- * guess differently on one connection are what request smuggling lives on.
+ * Strict RFC 9112 parser for the request line and headers: CRLF line endings only, no space before a colon,
+ * no line folding, and one Host and one Content-Length. Ambiguous input is rejected, because parsers that
+ * disagree enable request smuggling.
  */
 import { KvorumError } from '../../../core/errors.js';
 import { addField, checkFraming, newHead } from './request-head.js';
@@ -9,9 +9,9 @@ import type { RequestHead } from './request-head.js';
 
 export interface ParsedHead {
   head: RequestHead;
-  /** The client is willing to send more requests on this connection. */
+  /** Whether the client allows keep-alive. */
   isKept: boolean;
-  /** It understands chunks. */
+  /** Whether the client uses HTTP/1.1 and therefore supports chunked encoding. */
   isVersion11: boolean;
 }
 
@@ -19,7 +19,7 @@ const token = /^[!#$%&'*+.^_`|~\w-]+$/;
 const notInField = /[^\t\x20-\x7e\x80-\xff]/;
 const notInTarget = /[^\x21-\x7e\x80-\xff]/;
 
-/** `text`: one character for each byte, without the empty line at its end. Throws `KvorumError`. */
+/** Parses a request head, decoded as latin1 and without the final empty line. Throws `KvorumError`. */
 export function parseHead(text: string, fieldsMax: number): ParsedHead {
   const lineEnd = endOfLine(text, 0);
   const parsed = parseRequestLine(text.slice(0, lineEnd));
@@ -33,7 +33,7 @@ export function parseHead(text: string, fieldsMax: number): ParsedHead {
     parseField(parsed.head, fields, text.slice(at, end));
     at = end + 2;
   }
-  // Without Host a request of HTTP/1.1 is invalid; with two, two programs could see two different ones.
+  // HTTP/1.1 requires Host, and duplicates could be interpreted differently by a proxy.
   if (fields.hosts > 1 || (fields.hosts === 0 && parsed.isVersion11))
     throw malformed('there must be exactly one Host');
   if (parsed.head.isChunked && !parsed.isVersion11) throw malformed('HTTP/1.0 has no Transfer-Encoding');
@@ -82,7 +82,9 @@ function parseField(head: RequestHead, fields: ConnectionFields, line: string): 
   } else addField(head, name, value);
 }
 
-/** Without the spaces and tabs around it; other white space is part of a value. */
+/**
+ * Returns the text after `from` without surrounding spaces and tabs. Other whitespace is part of the value.
+ */
 function trimmed(line: string, from: number): string {
   let start = from;
   let end = line.length;
@@ -99,7 +101,9 @@ function malformed(why: string): KvorumError {
   return new KvorumError('malformed-request', `The request is not valid HTTP: ${why}.`);
 }
 
-/** Something that will never become a request: better said now than after a time-out. */
+/**
+ * Detects input that cannot become a valid request, so that it can be rejected without waiting for a timeout.
+ */
 export function looksMalformed(bytes: Buffer): boolean {
   const first = bytes[0] ?? 0;
   if (first <= 0x20 || first >= 0x7f) return !(bytes.length === 1 && first === 0x0d);
@@ -111,7 +115,7 @@ export function notHttp(): KvorumError {
   return new KvorumError('malformed-request', 'The request is not valid HTTP: lines end in CRLF.');
 }
 
-/** `unread`: what came instead of a head that ends in time. */
+/** Returns the error for an oversized head: 414 if the request line is too long, and otherwise 431. */
 export function headTooLarge(unread: Buffer, headBytesMax: number): KvorumError {
   const lineEnd = unread.indexOf('\r\n');
   const isTarget = lineEnd < 0 || lineEnd > headBytesMax;

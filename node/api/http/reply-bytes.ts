@@ -1,12 +1,11 @@
-/** A reply as the bytes that go out, in one piece where it is small: one write is one system call. */
+/** Serializes HTTP responses. Small responses become a single buffer, so that they need one system call. */
 import { Buffer } from 'node:buffer';
 import { STATUS_CODES } from 'node:http';
 import type { Clock } from '../../../platform/time/clock.js';
 import type { Reply } from '../../../platform/http/reply.js';
 
 /**
- * Up to here head and body are copied together; above, copying costs more than a second buffer in the same
- * write.
+ * Maximum body size that is copied into one buffer with the headers. Above it, a vectored write is cheaper.
  */
 const joinedBytesMax = 16 * 1024;
 const dateEveryMs = 500;
@@ -15,7 +14,7 @@ const statusLines = new Map(
   Object.entries(STATUS_CODES).map(([status, text]) => [Number(status), `HTTP/1.1 ${status} ${text}\r\n`]),
 );
 
-/** A string is to be written as latin1. */
+/** Part of a serialized response. Strings must be written as latin1. */
 export type ReplyPart = string | Buffer;
 
 export class ReplyWriter {
@@ -23,7 +22,7 @@ export class ReplyWriter {
   private dateAt = -Infinity;
   private readonly keptField: string;
 
-  /** Clients are told of less than `idleMs`, so that none begins a request while its connection is ended. */
+  /** Advertises a keep-alive timeout below `idleMs`, so that clients do not send on a closing connection. */
   constructor(
     private readonly clock: Clock,
     idleMs: number,
@@ -32,7 +31,7 @@ export class ReplyWriter {
     this.keptField = seconds > 0 ? `Keep-Alive: timeout=${seconds}\r\n` : '';
   }
 
-  /** `withBody` false: the request was HEAD, whose head is that of a GET. */
+  /** Serializes a response. Pass `withBody` as false for HEAD, which has the same headers as GET. */
   parts(reply: Reply, withBody: boolean, close: boolean): ReplyPart[] {
     const { status, body } = reply;
     let head = this.head(reply, close);
@@ -47,7 +46,7 @@ export class ReplyWriter {
     return [joined];
   }
 
-  /** Of a reply whose body is written bit by bit. */
+  /** Serializes the headers of a streamed response. */
   streamHead(reply: Reply, isChunked: boolean, close: boolean): string {
     return `${this.head(reply, close)}${isChunked ? 'Transfer-Encoding: chunked\r\n' : ''}\r\n`;
   }

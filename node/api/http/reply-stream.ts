@@ -1,6 +1,6 @@
 /**
- * A reply that is written bit by bit: in chunks, whose last one tells the client that nothing is missing, or,
- * for a client of HTTP/1.0, until the connection ends.
+ * Writes a streamed response. With chunked encoding, the final chunk marks the response as complete. For
+ * HTTP/1.0 clients, the body ends when the connection closes.
  */
 import { Buffer } from 'node:buffer';
 import type { Socket } from 'node:net';
@@ -9,12 +9,12 @@ import type { StreamCount } from './stream-count.js';
 
 const lastChunk = '0\r\n\r\n';
 const lineEnd = Buffer.from('\r\n');
-/** To copy more costs more than to write it in three pieces. */
+/** Maximum chunk size that is copied into one buffer. Above it, writing three pieces is cheaper. */
 const copiedBytesMax = 16 * 1024;
 
 /**
- * Thousands who watch are sent the same bytes one after the other: their chunk is made once. Nobody who
- * writes a reply changes bytes that were written.
+ * The last encoded chunk, reused when the same bytes are sent to many watchers in a row. Callers must not
+ * modify a buffer after writing it.
  */
 let newest: { bytes: Uint8Array; chunk: Buffer } = { bytes: new Uint8Array(0), chunk: Buffer.alloc(0) };
 
@@ -29,7 +29,7 @@ function chunkOf(bytes: Uint8Array): Buffer {
 export class ReplyStream implements ReplyOutput {
   private isOpen = true;
 
-  /** `ended` is called when the source has written everything, or has to stop. */
+  /** @param ended - Called when the stream ends normally. */
   constructor(
     private readonly socket: Socket,
     private readonly source: ReplySource,
@@ -78,7 +78,7 @@ export class ReplyStream implements ReplyOutput {
     return this.source.isEndless;
   }
 
-  /** The client has taken what was written. */
+  /** Called when the socket's write buffer has drained. */
   drained(): void {
     this.socket.setTimeout(0);
     if (this.isOpen) this.source.drained();
@@ -92,7 +92,7 @@ export class ReplyStream implements ReplyOutput {
     this.end();
   }
 
-  /** The client is gone. */
+  /** Stops the source after the client has disconnected. */
   abandon(): void {
     this.context.streams.ended(this);
     if (!this.isOpen) return;

@@ -1,15 +1,14 @@
 /**
- * What the key-value interface reads of a request's head, however the bytes were read. Fields that may stand
- * only once are checked here, so that two readers of a request can never disagree on which of two values
- * counts.
+ * The request headers that the data API uses, independent of the parser. Headers that may occur only once are
+ * validated here, so that two consumers cannot disagree on which value applies.
  */
 import { KvorumError } from '../../../core/errors.js';
 
 export interface RequestHead {
   method: string;
-  /** As it was sent, each character one byte. */
+  /** Raw request target, decoded as latin1. */
   target: string;
-  /** Null if the request does not say. */
+  /** Null if there is no Content-Length header. */
   contentLength: number | null;
   isChunked: boolean;
   contentType: string | null;
@@ -18,18 +17,18 @@ export interface RequestHead {
   ifMatch: string | null;
   ifNoneMatch: string | null;
   idempotencyKey: string | null;
-  /** Of an `EventSource` that comes back. */
+  /** Sent by an `EventSource` when it reconnects. */
   lastEventId: string | null;
-  /** '' if it stands there twice, which makes it worthless and no reason to refuse. */
+  /** Empty if the header is repeated, in which case it is ignored rather than rejected. */
   traceparent: string | null;
-  /** '' if it stands there twice. */
+  /** Empty if the header is repeated. */
   requestId: string | null;
   expect: string | null;
   host: string | null;
   authorization: string | null;
-  /** Somebody between the client and this process says so. */
+  /** Whether a proxy added `Forwarded` or `X-Forwarded-For`. */
   isForwarded: boolean;
-  /** What browsers say of the page that asks. */
+  /** Browser headers that describe the requesting page: `Origin`, `Sec-Fetch-Site` and `Sec-Fetch-Mode`. */
   origin: string | null;
   fetchSite: string | null;
   fetchMode: string | null;
@@ -61,8 +60,7 @@ export function newHead(method: string, target: string): RequestHead {
 }
 
 /**
- * Takes one field into the head; those that this interface has no use for are left out. Throws
- * `malformed-header`.
+ * Records one header field in `head`, ignoring unknown fields. Throws `KvorumError` if the field is invalid.
  */
 export function addField(head: RequestHead, name: string, value: string): void {
   switch (name.length) {
@@ -112,7 +110,7 @@ function isNamed(name: string, lowerCase: string): boolean {
   return name === lowerCase || name.toLowerCase() === lowerCase;
 }
 
-/** Fields of list syntax: several lines mean the same as one with commas (RFC 9110 section 5.3). */
+/** Combines repeated list-valued fields with commas (RFC 9110 section 5.3). */
 function joined(before: string | null, value: string): string {
   return before === null ? value : `${before}, ${value}`;
 }
@@ -129,9 +127,7 @@ function parseLength(before: number | null, value: string): number {
   return length;
 }
 
-/**
- * A length beside a coding is how requests are smuggled past a proxy: refused, whichever of the two is right.
- */
+/** Rejects a request with both Content-Length and Transfer-Encoding, which is a request smuggling vector. */
 export function checkFraming(head: RequestHead): void {
   if (head.isChunked && head.contentLength !== null)
     throw new KvorumError('malformed-request', 'Content-Length and Transfer-Encoding exclude each other');

@@ -1,6 +1,6 @@
 /**
- * The listening end: connections for data are read here, by less code than a general HTTP server needs, and
- * those that want anything else go on to that server.
+ * Listener of the client port. Serves data routes with a lightweight HTTP implementation, and hands
+ * connections for all other routes to the Node.js HTTP server.
  */
 import { createServer as createHttpServer } from 'node:http';
 import type { RequestListener } from 'node:http';
@@ -30,7 +30,7 @@ import { WaitingReplies } from './waiting-replies.js';
 
 export interface HttpServerOptions {
   routes: ServedRoutes;
-  /** Everything that is on none of these routes. */
+  /** Handler for all requests that match none of `routes`. */
   others: RequestListener;
   clock: Clock;
   bounds: HttpBounds;
@@ -40,16 +40,16 @@ export interface HttpServerOptions {
   tls: ClientTls;
   door: LocalDoor;
   faults: RequestFaults;
-  /** A request on one of the routes was answered with 500 or more. */
+  /** Reports a 5xx response on a data route. */
   failed(request: FailedRequest): void;
-  /** One was answered without being performed. */
+  /** Reports a request that was rejected without being executed. */
   refused(method: string, status: number): void;
-  /** Clients have more connections than they may: an idle one was ended, or a new one was not taken. */
+  /** Reports that the connection limit caused an idle connection to be evicted or a new one to be dropped. */
   crowded(what: 'ended' | 'refused'): void;
 }
 
 const sweepMs = 250;
-/** For those who come when nobody is idle: they are told so, or asked for something else than a key. */
+/** Connections accepted beyond the limit, to return an `overloaded` error or to serve non-data routes. */
 const spareConnections = 256;
 /** At shutdown, the listener closes once no client has connected for this long. */
 const quietMs = 50;
@@ -84,7 +84,7 @@ export class HttpServer {
       begun: (socket) => this.accept(socket),
     });
     this.fallback = createHttpServer({ maxHeaderSize: options.bounds.headBytesMax }, (request, response) => {
-      // One reply, then the client comes back to this server's front door.
+      // Close after one response, so that the client's next request is routed by the data server again.
       response.setHeader('Connection', 'close');
       options.others(request, response);
     });
@@ -101,12 +101,12 @@ export class HttpServer {
     options.gate?.onChange(() => this.recheck());
   }
 
-  /** Who may come, or how, is another than before. */
+  /** Reauthorizes all requests in progress after the access policy or TLS settings have changed. */
   recheck(): void {
     for (const connection of [...this.connections]) connection.recheck();
   }
 
-  /** Those for keys; one for anything else ends with its reply. */
+  /** Number of data connections, excluding those handed to the fallback server. */
   get connectionCount(): number {
     return this.connections.size;
   }
@@ -172,7 +172,7 @@ export class HttpServer {
     });
   }
 
-  /** Streams have a bound of their own, and never make way. */
+  /** Number of connections that count toward `connectionsMax`. Streams have their own limit. */
   private get servedCount(): number {
     return this.connections.size - this.context.streams.count + this.handshakes.count;
   }
@@ -184,7 +184,7 @@ export class HttpServer {
     this.stopSweeping ??= startAlignedTimer(() => this.sweep(), sweepMs);
   }
 
-  /** Whoever has said nothing for longest gives way: its client can connect again. */
+  /** Evicts the connection that has been idle the longest. Its client can reconnect. */
   private endLongestIdle(): void {
     let longest: Connection | null = null;
     for (const connection of this.connections) {
@@ -249,14 +249,14 @@ export class HttpServer {
       this.handedOver.delete(socket);
       this.checkEmptied();
     });
-    // Paused before the bytes are put back, and read again only by the one who is to have them.
+    // Pause before unshifting, so that only the fallback server receives these bytes.
     socket.pause();
     socket.unshift(unread);
     this.fallback.emit('connection', socket);
     socket.resume();
   }
 
-  /** Timers of connections, all in one; it stands still while there are none. */
+  /** Checks the deadlines of all connections from a single timer, which stops when there are none. */
   private sweep(): void {
     const now = this.options.clock.now();
     for (const connection of [...this.connections]) connection.sweep(now);

@@ -1,6 +1,5 @@
 /**
- * Clients that watch, or read something long. They have a bound beside that of other connections, and never
- * make way for those.
+ * Counts watch and response streams. They have a separate limit and are never evicted for other connections.
  */
 export class StreamCount {
   private readonly open = new Set<object>();
@@ -23,7 +22,7 @@ export class StreamCount {
     this.changed(this.count);
   }
 
-  /** May be called more than once. */
+  /** Unregisters a stream. Idempotent. */
   ended(stream: object): void {
     if (this.open.delete(stream)) this.changed(this.count);
   }

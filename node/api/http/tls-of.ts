@@ -1,4 +1,4 @@
-/** From the settings to how clients speak with this process, from then on. */
+/** Creates the client TLS policy from the settings, reloads the certificate, and logs plaintext clients. */
 import { tlsModeOf } from '../../../platform/configuration/tls-settings.js';
 import type { TlsValues } from '../../../platform/configuration/tls-settings.js';
 import type { Logger } from '../../../platform/logger.js';
@@ -9,7 +9,7 @@ import { ClientTls } from './client-tls.js';
 
 const plainToldMs = 60_000;
 
-/** `keys`: of the cluster; null if it has none. */
+/** Creates the `ClientTls`. `keys` are the cluster keys, or null if the cluster has none. */
 export function tlsOf(
   values: TlsValues,
   keys: ClusterKeys | null,

@@ -1,9 +1,9 @@
-/** What all clients together have asked for and not taken yet. */
+/** Limits the total size of buffered responses that slow clients have not read yet. */
 import type { Socket } from 'node:net';
 import { problemReply } from '../../../platform/http/reply.js';
 import type { Reply } from '../../../platform/http/reply.js';
 
-/** Smaller replies are given whatever waits: there are only so many connections. */
+/** Responses up to this size are always sent, because the connection limit bounds their total. */
 const smallBytes = 16 * 1024;
 const droppedResponse =
   'The request may have been applied, but its response was dropped because too many clients read slowly. ' +
@@ -27,7 +27,7 @@ export class WaitingReplies {
     return problemReply('overloaded', 'Too many clients are slow to take their replies.');
   }
 
-  /** Counts what the kernel has not taken off this socket, until it has, or the client is gone. */
+  /** Charges a socket's buffered bytes to the limit until they are flushed or the socket closes. */
   hold(socket: Socket): void {
     const held = socket.writableLength;
     if (held === 0) return;

@@ -1,23 +1,23 @@
 /**
- * Imports that a worker takes at the same time. Each holds some megabytes, so they are few. Whoever sends
- * next to nothing gives its place to the next who comes: else eight silent clients would keep everybody out.
+ * Limits the number of concurrent imports per worker, because each buffers several megabytes. When all slots
+ * are taken, a very slow upload is evicted for a new one, so that stalled clients cannot block everyone else.
  */
 
 const placesMax = 8;
-/** Of the time in which it was the client's turn. */
+/** Time spent waiting for a client's data before its upload rate is evaluated. */
 const silentMs = 5_000;
 const bytesPerSecondMin = 16 * 1024;
 
-/** Others wait for the place of this one. */
+/** Thrown when a slow import is evicted to free its slot. */
 export class GaveWay extends Error {}
 
 export class ImportPlaces {
   private readonly taken = new Set<ImportPlace>();
 
-  /** `now`: monotonic milliseconds. */
+  /** @param now - Returns the monotonic time, in milliseconds. */
   constructor(private readonly now: () => number = () => performance.now()) {}
 
-  /** Null if there is none, and all who have one send. */
+  /** Acquires a slot. Returns null if all are in use and none is slow enough to evict. */
   take(): ImportPlace | null {
     if (this.taken.size >= placesMax && !this.freeOne()) return null;
     const place = new ImportPlace(this.now, () => this.taken.delete(place));
@@ -36,18 +36,18 @@ export class ImportPlaces {
 export class ImportPlace {
   private bytes = 0;
   private waitedMs = 0;
-  /** Since when the client is awaited; null while the store is. */
+  /** When the current wait for client data started. Null while the server is processing. */
   private waitsSince: number | null = null;
   private wake: (error: GaveWay) => void = () => undefined;
   private isOver = false;
 
-  /** `leave`: the place is free. */
+  /** @param leave - Releases the slot. */
   constructor(
     private readonly now: () => number,
     readonly leave: () => void,
   ) {}
 
-  /** Infinity for one that had no time yet to show it. */
+  /** Upload rate over the time spent waiting for the client. Infinity until that time reaches `silentMs`. */
   get bytesPerSecond(): number {
     const waitedMs = this.waitedMs + (this.waitsSince === null ? 0 : this.now() - this.waitsSince);
     return waitedMs < silentMs ? Infinity : (1_000 * this.bytes) / waitedMs;
@@ -59,7 +59,7 @@ export class ImportPlace {
     this.wake(new GaveWay());
   }
 
-  /** What the client sends. Throws {@link GaveWay}. */
+  /** Yields the chunks of the request body. Throws {@link GaveWay} if the import is evicted. */
   async *pieces(body: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
     const iterator = body[Symbol.asyncIterator]();
     for (;;) {

@@ -1,4 +1,4 @@
-/** The range and the form of an answer that a request for many keys names in its query. */
+/** Parses the range and listing options of a multi-key request. Invalid input throws `malformed-query`. */
 import { Buffer } from 'node:buffer';
 import { KvorumError } from '../../../core/errors.js';
 import {
@@ -33,7 +33,7 @@ export type RangeCommand = ListCommand | DeleteRangeCommand;
 
 const noBytes = new Uint8Array(0);
 
-/** Throws `malformed-query`, as all of these do. */
+/** Returns the key range selected by `prefix`, or by `start` and `end`, and the prefix common to its keys. */
 function rangeIn(parameters: Parameters): { range: KeyRange; prefix: Uint8Array } {
   const prefix = bytesIn(parameters, 'prefix');
   const start = bytesIn(parameters, 'start');
@@ -62,7 +62,8 @@ export function listQueryIn(parameters: Parameters): RangeQuery {
   const consistency = parameters.get('consistency') ?? 'linearizable';
   if (consistency !== 'linearizable' && consistency !== 'eventual')
     throw malformed('consistency is linearizable or eventual');
-  // Levels are counted from the prefix alone: a range of its own has none.
+  // The delimiter applies after an explicit `prefix` only. With `start` and `end`, it applies to the entire
+  // key.
   const levels = { delimiter, prefix: parameters.has('prefix') ? prefix : noBytes };
   const query = { range, isReverse, consistency, ...levels, limit: limitIn(parameters) } as const;
   const wanted = isCount ? 'count' : flagIn(parameters, 'values') ? 'values' : 'keys';
@@ -70,8 +71,8 @@ export function listQueryIn(parameters: Parameters): RangeQuery {
 }
 
 /**
- * Every key is deleted only by who says so: `prefix=$NAME` is an empty prefix where the name was forgotten.
- * A dry run is a count.
+ * Parses a range delete. Deleting all keys requires `all=true`, because `prefix=$NAME` with an unset variable
+ * is an empty prefix. A dry run becomes a count.
  */
 export function deletionIn(parameters: Parameters): RangeCommand {
   const { range } = rangeIn(parameters);
@@ -86,7 +87,7 @@ const notOfCounts = new Set(['after', 'limit', 'reverse', 'delimiter', 'values']
 
 type Page = Omit<RangeQuery, 'wanted' | 'bytesMax'>;
 
-/** A page goes on after the last row of the one before, which may stand for all keys that begin so. */
+/** Narrows the range to continue after the previous page's last row, which may be a common prefix. */
 function afterRow(query: Page, after: Uint8Array | null): Page {
   if (after === null) return query;
   const { range, prefix, delimiter, isReverse } = query;
@@ -95,7 +96,7 @@ function afterRow(query: Page, after: Uint8Array | null): Page {
     after.length > prefix.length &&
     Buffer.from(after).subarray(-delimiter.length).equals(delimiter);
   const behind = isLevel ? (endOfPrefix(after) ?? placeBehindAll) : placeAfter(after);
-  // A level can sort before `start` and still contain keys of the range.
+  // A common prefix can sort before `start` and still contain keys of the range.
   const inRange =
     Buffer.compare(behind, range.start) > 0 && Buffer.compare(after, range.end ?? placeBehindAll) < 0;
   if (!inRange) throw malformed('after is no key of the range: it is the last one of the page before');
@@ -111,6 +112,7 @@ function bytesIn(parameters: Parameters, name: string, bytesMax = keyBytesMost):
   return bytes;
 }
 
+/** Parses a boolean parameter, which defaults to false. */
 export function flagIn(parameters: Parameters, name: string): boolean {
   const text = parameters.get(name);
   if (text !== undefined && text !== 'true' && text !== 'false') throw malformed(`${name} is true or false`);

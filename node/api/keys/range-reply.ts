@@ -1,4 +1,4 @@
-/** Many keys as JSON, or why there are none. */
+/** Formats the results and errors of range reads as JSON responses. */
 import { Buffer } from 'node:buffer';
 import type { RangeResult } from '../../../core/protocol/range-query.js';
 import type { RangeRow } from '../../../core/protocol/range-read.js';

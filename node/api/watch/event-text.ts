@@ -1,4 +1,4 @@
-/** What those who watch read: server-sent events, or rows of a long poll. */
+/** Serializes watch events as server-sent events or as rows of a long-poll response. */
 import { Buffer } from 'node:buffer';
 import { problemReply } from '../../../platform/http/reply.js';
 import type { Reply } from '../../../platform/http/reply.js';
@@ -29,13 +29,14 @@ export function watchFailureReply(reason: 'historyGone' | 'unavailable'): Reply 
       );
 }
 
-/** `id`: a cursor, by which the client comes back. */
+/** Formats a server-sent event. `id` is the cursor from which the client can resume. */
 export function eventText(name: string, data: object, id = ''): string {
   return `event: ${name}\n${id === '' ? '' : `id: ${id}\n`}data: ${JSON.stringify(data)}\n\n`;
 }
 
 /**
- * The same bytes for all who are told of it in this form. `isPart`: others of its transaction follow.
+ * Returns the serialized event for a change, cached across watchers. `isPart` indicates that more changes of
+ * the same transaction follow.
  */
 export function changeEvent(change: Change, hasValue: boolean, isPart: boolean): Buffer {
   return change.as(`${hasValue}${isPart}`, () =>

@@ -7,7 +7,7 @@ import type { WatchCommand } from '../../service/watch/watch-command.js';
 import { parseQueryLists } from '../key-path.js';
 
 const parameters = ['key', 'prefix', 'values', 'initial', 'since', 'wait'];
-/** In one stream: browsers open only six. */
+/** Maximum keys and prefixes per stream. Multiplexing matters because browsers open only six connections. */
 const watchedMax = 64;
 const waitSecondsMax = 60;
 
@@ -54,6 +54,7 @@ function flag(given: ReadonlyMap<string, readonly string[]>, name: string): bool
   return text === 'true';
 }
 
+/** Parses the `wait` parameter, given in seconds, and returns milliseconds. */
 export function waitIn(text: string): number {
   const seconds = /^\d{1,2}$/.test(text) ? Number(text) : Infinity;
   if (seconds > waitSecondsMax) throw invalidWatch(`wait is a number of seconds up to ${waitSecondsMax}`);
