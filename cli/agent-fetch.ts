@@ -1,21 +1,26 @@
-/** `fetch` over connections that this program makes itself: to pods, or to a store whose CA it was told. */
+/** Implements `fetch` on a custom HTTP agent, for connections to pods or to a cluster with a private CA. */
 import type { ClientRequest, IncomingMessage } from 'node:http';
 import { Readable } from 'node:stream';
 import type { Fetch } from '../client/index.js';
 
-/** Answers what a program's own `fetch` does. */
+/** A `fetch` function that resolves to a standard `Response`. */
 export type AgentFetch = (...call: Parameters<Fetch>) => Promise<Response>;
 
 const bodilessStatuses = new Set([204, 205, 304]);
 
-/** What is asked, for whoever makes the connection. */
+/** Request options passed to the function that opens the connection. */
 export interface Asked {
   method: string;
   headers: Record<string, string>;
   signal: AbortSignal;
 }
 
-/** `answerOf`: what an error says in place of the store; null if it says nothing. */
+/**
+ * Creates a `fetch` function.
+ *
+ * @param begin - Starts the HTTP request.
+ * @param answerOf - Converts a connection error to a synthetic response, or returns null to reject.
+ */
 export function fetchThrough(
   begin: (url: URL, asked: Asked) => ClientRequest,
   answerOf: (error: Error) => Response | null = () => null,

@@ -1,4 +1,4 @@
-/** What a key had before, from the archived log of its store: where that itself has forgotten it. */
+/** Reads a key's version history from the log archive, for versions that the cluster has compacted. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync } from 'node:fs';
@@ -15,9 +15,9 @@ export interface ArchivedVersion {
   deleted: boolean;
   type: string;
   bytes: number;
-  /** When it was written. */
+  /** Time of the write. */
   time: string;
-  /** Of the one that was asked for by its version. */
+  /** The value. Present only if this version was requested specifically. */
   valueBase64?: string;
   /** Whether that version had a TTL or an owner. */
   expiring?: boolean;
@@ -37,7 +37,7 @@ export async function* archivedVersions(
   options: ArchiveOptions,
   wanted?: string,
 ): AsyncGenerator<ArchivedVersion, void, undefined> {
-  // The package of the command line alone has no server.
+  // The standalone CLI package does not include the server code.
   if (!existsSync(program))
     throw new UsageError('this package reads no backups: use the image, or a clone of the repository');
   const store =
@@ -60,14 +60,14 @@ export async function* archivedVersions(
   }
 }
 
-/** Whether it came before the other: epochs count first. */
+/** Returns whether `version` precedes `other`, comparing epochs and then sequence numbers. */
 export function isOlder(version: string, other: string): boolean {
   const [epoch = 0, seq = 0] = version.split('-').map(Number);
   const [otherEpoch = 0, otherSeq = 0] = other.split('-').map(Number);
   return epoch < otherEpoch || (epoch === otherEpoch && seq < otherSeq);
 }
 
-/** Unless somebody writes the key meanwhile. */
+/** Restores an archived version with a conditional write, which fails if the key is modified concurrently. */
 export async function putBack(
   storeFor: (contentType: string) => Collection<Uint8Array>,
   key: string,

@@ -1,4 +1,4 @@
-/** `backup`, and `verify` for what it has written. */
+/** The `backup` command, and the `verify` command for backup targets. */
 import { existsSync, statSync } from 'node:fs';
 import path from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
@@ -32,7 +32,9 @@ interface Progress {
 const backupsPath = '/v1/backups';
 const pollMs = 500;
 const askMs = 5_000;
-/** A controller that is started anew has forgotten the backup; one that only hesitates has not. */
+/**
+ * How long to keep polling an unresponsive controller. It still tracks the backup unless it has restarted.
+ */
 const silenceMs = 30_000;
 const program = path.resolve(import.meta.dirname, '../node/backup/verify-program.js');
 const testProgram = path.resolve(import.meta.dirname, '../launcher/test-restore.js');
@@ -59,7 +61,7 @@ export async function backup(options: BackupCommandOptions): Promise<Ending> {
   return phase === 'Partial' ? 'no' : 'notApplied';
 }
 
-/** Where `start --backup-to` has them put; null if nobody has said. */
+/** Returns the backup target configured with `start --backup-to`, or null if there is none. */
 export async function usualPlace(controller: string): Promise<string | null> {
   return (await ask<{ target: string | null }>(controller + backupsPath)).target;
 }
@@ -72,7 +74,7 @@ export async function runningClusterId(options: ControllerOptions): Promise<stri
   return backups?.clusterId ?? '';
 }
 
-/** The folder is one of this machine, as the store's processes see it. */
+/** Starts a backup. `--to` must be a local directory that the cluster's processes see at the same path. */
 async function begin(controller: string, options: BackupCommandOptions): Promise<Progress> {
   const { to } = options;
   const credentials = credentialsFor(controller, options);
@@ -153,7 +155,7 @@ async function ask<Answer>(url: string, body?: object, credentials = {}): Promis
   throw new kind(`${detail} (${reply.status} ${code}, at ${url})`, { code, applied: 'nothing' });
 }
 
-/** A file that `export` has written is no folder, and has no address. */
+/** Returns whether `name` is a backup target (an S3 URL or a directory) rather than an export file. */
 export function isBackupPlace(name: string): boolean {
   return name.startsWith('s3://') || (statSync(name, { throwIfNoEntry: false })?.isDirectory() ?? false);
 }
@@ -163,13 +165,13 @@ export interface VerifyBackupOptions extends StoreOptions {
   restore?: true;
   store?: string;
   backup?: string;
-  /** Milliseconds since 1970. */
+  /** Recovery target time, in Unix milliseconds. */
   at?: number;
   backupIdentity?: string;
 }
 
 export async function verifyBackups(place: string, options: VerifyBackupOptions): Promise<number> {
-  // The package of the command line alone has no server.
+  // The standalone CLI package does not include the server code.
   if (!existsSync(program))
     throw new UsageError('this package reads no backups: use the image, or a clone of the repository');
   const exposed = identityProblem();

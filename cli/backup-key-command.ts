@@ -1,9 +1,9 @@
-/** `backup-key`: a pair of keys of age, for those who have no `age-keygen`. */
+/** The `backup-key` command: generates an age key pair, as an alternative to `age-keygen`. */
 import type { Ending } from './exit-codes.js';
 import { say, writeData, writeJson } from './output.js';
 import type { StoreOptions } from './store-options.js';
 
-/** Written as `age-keygen` does, to be kept in a file. No store is asked. */
+/** Prints a new key pair in the file format of `age-keygen`. Does not contact a cluster. */
 export async function makeBackupKey({ output }: StoreOptions): Promise<Ending> {
   const { newPair } = await import('../platform/age.js');
   const pair = await newPair();

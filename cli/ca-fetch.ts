@@ -1,4 +1,6 @@
-/** `fetch` that believes the certificates of one CA, and no others: of a store whose CA no machine knows. */
+/**
+ * Creates a `fetch` that trusts only the given CA, for clusters whose CA is not in the system trust store.
+ */
 import { readFileSync } from 'node:fs';
 import { request as requestPlain } from 'node:http';
 import { Agent, request } from 'node:https';

@@ -1,4 +1,4 @@
-/** Runs the command that was typed. Every way out of this process has its exit code. */
+/** Runs the CLI command and maps every outcome to an exit code. */
 import { CommanderError } from 'commander';
 import { KvorumError } from '../client/index.js';
 import { endingOf, exitCodes } from './exit-codes.js';
@@ -10,9 +10,9 @@ import { isUsualStore } from './store-options.js';
 const hint = 'kvorum start starts a store on this machine; --endpoint or KVORUM_URL names another';
 
 export async function runCommandLine(): Promise<never> {
-  // Node's own code for these is 1, which means "no" here.
+  // Node.js would exit with code 1, which this CLI reserves for a negative result.
   process.on('uncaughtException', (error) => fail(error, true));
-  // Nobody reads any more, or there is no room: the exit code has to do.
+  // Ignore output errors such as a closed pipe or a full disk. The exit code still reports the result.
   for (const stream of [process.stdout, process.stderr]) stream.on('error', () => undefined);
   const program = createProgram(async (isWrite, work) => {
     try {
@@ -26,7 +26,7 @@ export async function runCommandLine(): Promise<never> {
     await program.parseAsync();
     return end('usage');
   } catch (error) {
-    // It has said what is wrong.
+    // Commander has already printed the message.
     if (error instanceof CommanderError) return end(error.exitCode === 0 ? 'done' : 'usage');
     return fail(error, true);
   }

@@ -1,25 +1,27 @@
-/** What a shell needs to complete commands and options: words that the program itself knows. */
+/** Generates shell completions from the CLI's command and option definitions. */
 import type { Command } from 'commander';
 import { flagNames } from '../platform/configuration/setting-name.js';
 import { UsageError } from './exit-codes.js';
 
 export const shells = ['bash', 'zsh'] as const;
-/** The command by which kubectl's question arrives. */
+/** Hidden command that receives kubectl's completion requests. */
 export const completionQuestion = '__complete';
 
 interface Choices {
-  /** By the names of a command, what can follow it. */
+  /** For each command, its name and aliases and the words that can follow it. */
   commands: { names: string[]; words: string[] }[];
-  /** Before there is a command. */
+  /** Completions before a command has been typed. */
   first: string[];
 }
 
-/** In Kubernetes there is nothing to start, and which store it is has been said. */
+/** Words omitted for the kubectl plugin, which starts no local cluster and already selects the target. */
 const notForKubectl = new Set(['start', 'restore', 'completion', '--kube', '--endpoint', '--controller']);
 
-/** For `source <(kvorum completion bash)`. Where no word fits, files do: `put KEY @FILE`. */
+/**
+ * Returns the script for `source <(kvorum completion bash)`. It falls back to file names if no word matches.
+ */
 export async function completionScript(program: Command, shell: string): Promise<string> {
-  // Read for this alone: they are many.
+  // Imported lazily, because these modules have many dependencies.
   const { launcherSettings } = await import('../launcher/config.js');
   const { restoreSettings } = await import('../launcher/restore-settings.js');
   const optionsOf = (settings: object) => Object.keys(settings).flatMap((key) => flagNames(key).slice(0, 1));
@@ -32,7 +34,9 @@ export async function completionScript(program: Command, shell: string): Promise
   throw new UsageError(`there is no completion for '${shell}', only for ${shells.join(' and ')}`);
 }
 
-/** What kubectl asks its plugins for: the words that fit, and then that no files do. */
+/**
+ * Returns completions in kubectl's plugin format: the matching words, then `:4` to disable file completion.
+ */
 export function kubectlCompletion(program: Command, typed: readonly string[]): string {
   const { commands, first } = choicesOf(program, { start: [], restore: [] });
   const [begun = ''] = typed.slice(-1);
@@ -43,7 +47,7 @@ export function kubectlCompletion(program: Command, typed: readonly string[]): s
   return [...fitting, ':4', ''].join('\n');
 }
 
-/** `launched`: options of commands that are programs of their own. */
+/** Collects the completion words. `launched` holds the options of commands that run as separate programs. */
 function choicesOf(program: Command, launched: Record<string, string[]>): Choices {
   const shared = longOptions(program);
   const shown = program.commands.filter((command) => command.name() !== completionQuestion);
@@ -53,7 +57,7 @@ function choicesOf(program: Command, launched: Record<string, string[]>): Choice
     const ofProgram = launched[name] ?? [];
     return {
       names: [name, ...command.aliases()],
-      // `restore` is a command as well as a program.
+      // `restore` has both CLI options and launcher options.
       words: name === 'start' ? ofProgram : [...new Set([...own, ...ofProgram, ...shared])],
     };
   });
@@ -77,7 +81,7 @@ complete -o default -F _kvorum kvorum
 `;
 }
 
-/** Needs `compinit`, which most set-ups have run. */
+/** Returns the zsh script. It requires `compinit`, which most configurations already run. */
 function zshScript(choice: string): string {
   return `#compdef kvorum
 _kvorum() {

@@ -1,7 +1,7 @@
 /**
- * Where the controller of a store outside Kubernetes is: as given, or as its workers say. What they name is
- * an address on their machine, and another store may be there on this one: so whoever answers has to know
- * the worker that named it.
+ * Locates the controller of a cluster outside Kubernetes, from `--controller` or by querying the workers. A
+ * worker reports an address on its own host, which may belong to a different cluster here, so the controller
+ * must list that worker to be accepted.
  */
 import type { AgentFetch } from './agent-fetch.js';
 import type { StatusView } from './findings.js';
@@ -13,11 +13,11 @@ export interface ControllerOptions extends StoreOptions {
   controller?: string;
 }
 
-/** Of a store on this machine. */
+/** Default controller URL of a local cluster. */
 export const usualController = 'http://localhost:7400';
 const askMs = 2_000;
 
-/** Null where nobody says. */
+/** Returns the controller URL, or null if it cannot be determined. */
 export async function findController(options: ControllerOptions): Promise<string | null> {
   if (options.controller !== undefined) return urlOf(options.controller);
   if (options.place !== undefined) return null;
@@ -30,7 +30,9 @@ export async function findController(options: ControllerOptions): Promise<string
   return null;
 }
 
-/** Both listen at the same address of their machine, which is seen as another one from here. */
+/**
+ * Returns the controller URL that a worker reports, replacing a loopback address with the worker's host name.
+ */
 async function namedBy(worker: string, fetch: AgentFetch): Promise<string | null> {
   const request = { method: 'GET', headers: {}, redirect: 'manual', cache: 'no-store' } as const;
   const reply = await fetch(`${worker}/ui/links.json`, { ...request, signal: AbortSignal.timeout(askMs) });

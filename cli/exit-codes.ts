@@ -1,6 +1,6 @@
 /**
- * What a command's exit code says to a script. "No" and "I could not ask" are apart, so that a store out of
- * reach never looks like an absent key.
+ * CLI exit codes. A negative result and a failed request have different codes, so that a script never
+ * mistakes an unreachable cluster for a missing key.
  */
 import {
   AccessError,
@@ -12,7 +12,7 @@ import {
   UnavailableError,
 } from '../client/index.js';
 
-/** The meanings are those of the table in `docs/command_line.md`, word for word. */
+/** Exit codes by outcome. Each `meaning` must match the table in `docs/command_line.md` exactly. */
 export const exitCodes = {
   done: { code: 0, meaning: 'done' },
   no: {
@@ -27,24 +27,26 @@ export const exitCodes = {
   interrupted: { code: 130, meaning: 'interrupted by Ctrl-C: a write may have been applied' },
 } as const;
 
+/** The outcome of a command, which determines its exit code. */
 export type Ending = keyof typeof exitCodes;
 
-/** What the person typed cannot be done as it stands. */
+/** An error in the command's arguments or inputs. */
 export class UsageError extends Error {
   override readonly name = 'UsageError';
 }
 
 const noes = [ConflictError, LockTakenError, OutOfBoundsError];
 
+/** Maps an error to an outcome. `isWrite` states whether the command may have changed data. */
 export function endingOf(error: unknown, isWrite: boolean): Ending {
   if (error instanceof UsageError) return 'usage';
-  // Nobody foresaw it: a write may have been sent.
+  // After an unexpected error, a write may already have been sent.
   if (!(error instanceof KvorumError)) return isWrite ? 'unknown' : 'notApplied';
   if (error.applied === 'unknown') return isWrite ? 'unknown' : 'notApplied';
   if (error instanceof LockLostError) return 'unknown';
   if (noes.some((kind) => error instanceof kind) || error.code === 'history-gone') return 'no';
   if (error instanceof AccessError) return 'notAllowed';
-  // A proxy without a store behind it answers too, often with 404.
+  // A proxy with no cluster behind it also responds, often with 404.
   if (error instanceof UnavailableError || error.code === 'not-a-store') return 'notApplied';
   return 'usage';
 }

@@ -1,8 +1,6 @@
-/**
- * What is wrong with a store, what that waits for, and the command to type next. Pure: from what the
- * controller or a worker says.
- */
+/** Pure functions that derive diagnostics from a controller's or worker's status response. */
 
+/** A diagnosed problem: what is failing, what recovery is waiting for, and a suggested command. */
 export interface Finding {
   fails: string;
   awaits: string;
@@ -18,7 +16,7 @@ export interface WorkerView {
   diskFull?: boolean;
 }
 
-/** What the views of the controller and of a worker have in common, and what only the controller says. */
+/** A status response from the controller or a worker. Some optional fields come only from the controller. */
 export interface StatusView {
   phase: string;
   awaited?: string;
@@ -35,7 +33,7 @@ export interface StatusView {
   seenBy: string;
 }
 
-/** Which workers may be restarted now. */
+/** The controller's report on which workers are safe to restart. */
 export interface RestartsView {
   summary: string;
   workers: { id: string; safe: boolean; withoutQuorum: number; reason: string }[];
@@ -56,7 +54,7 @@ export interface ExplainView {
 
 const awayStates = new Set(['lost', 'suspected', 'unreachable']);
 
-/** Every key can be read and written. */
+/** Returns whether every partition has a quorum, so that all keys are available. */
 export function isUsable({ partitions }: StatusView): boolean {
   return partitions.total > 0 && partitions.withoutQuorum === 0;
 }
@@ -107,7 +105,7 @@ function rejectionFindings({ rejectedConfiguration: all = [] }: StatusView): Fin
   });
 }
 
-/** A store that is not backed up works all the same. */
+/** Reports overdue or failed backups. A cluster without backups is not reported as a problem. */
 export function backupFindings({ backup }: Pick<RestartsView, 'backup'>, { workers }: StatusView): Finding[] {
   if (backup?.state !== 'late' && backup?.state !== 'failed') return [];
   const next = isLaunched(workers[0]?.id) ? 'kvorum backup' : 'kubectl get kvorumbackups';
@@ -122,7 +120,7 @@ export function controllerAway(url: string): Finding {
   };
 }
 
-/** So many copies answer that the key can be written. */
+/** Returns whether a quorum of the key's voters is reachable. */
 export function isWritable({ voters, quorum }: ExplainView): boolean {
   return voters.filter(({ reachable }) => reachable).length >= quorum;
 }
@@ -141,12 +139,15 @@ export function explainFindings(view: ExplainView): Finding[] {
   return [{ fails, awaits: `${away.join(', ')} to return, or to be replaced`, next: logCommand(first) }];
 }
 
-/** Says why a process is away. */
+/** Returns a command that shows why a process is down. */
 function logCommand(id: string): string {
   return isLaunched(id) ? `tail -n 20 kvorum-data/logs/${id}.log` : `kubectl describe pod ${id}`;
 }
 
-/** By the names that the launcher gives; those of pods begin with the name of their store. */
+/**
+ * Returns whether an ID belongs to a local process started by the launcher. Pod names start with the cluster
+ * name.
+ */
 function isLaunched(id = ''): boolean {
   return /^(controller|worker-\d+)$/.test(id);
 }

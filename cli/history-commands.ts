@@ -1,4 +1,4 @@
-/** `history` and `undo`. */
+/** The `history` and `undo` commands. */
 import { history as versionsOf, KvorumError, undo as takeBack } from '../client/index.js';
 import type { Undone } from '../client/index.js';
 import { archivedVersions, isOlder, putBack } from './archived-versions.js';
@@ -11,18 +11,18 @@ import { storeOf } from './store-options.js';
 import { argumentText } from './value-source.js';
 
 export interface HistoryCommandOptions extends ArchiveOptions {
-  /** Where the backups of the store go: what it has forgotten is read there. */
+  /** Backup target whose log archive supplies versions that the cluster has compacted. */
   archive?: string;
 }
 
 export interface UndoCommandOptions extends HistoryCommandOptions {
   to?: string;
-  /** In milliseconds. */
+  /** TTL of the restored value, in milliseconds. */
   ttl?: number;
   with?: string;
 }
 
-/** Written as they come: it may be a long way back. */
+/** Prints a key's versions as they arrive, because the history can be long. */
 export async function history(key: string, options: HistoryCommandOptions): Promise<Ending> {
   const checked = argumentText(key);
   let found = 0;

@@ -1,4 +1,4 @@
-/** `get`, `put` and `rm`: by the client, which repeats what a failover interrupts. */
+/** The `get`, `put` and `rm` commands. They use the client library, which retries during a failover. */
 import { deleteKeys } from '../client/index.js';
 import type { Entry } from '../client/index.js';
 import { UsageError } from './exit-codes.js';
@@ -12,7 +12,7 @@ export interface PutCommandOptions extends StoreOptions {
   ifAbsent?: boolean;
   ifMatch?: string;
   type?: string;
-  /** In milliseconds. */
+  /** TTL in milliseconds, or `keep` to preserve the current expiry time. */
   ttl?: number | 'keep';
   with?: string;
 }
@@ -37,7 +37,7 @@ export async function get(key: string, options: GetCommandOptions): Promise<Endi
     await writeJson(jsonOf(entry));
   } else {
     await writeData(entry.value);
-    // Only for the eyes: the prompt would stand behind the value.
+    // On a terminal only, add a newline so that the prompt does not follow the value on the same line.
     if (process.stdout.isTTY && entry.value.at(-1) !== newline) await writeData('\n');
   }
   return 'done';
@@ -88,7 +88,10 @@ function noSuchKey(key: string, version?: string): Ending {
   return 'no';
 }
 
-/** Text as text; what is none has another name, so that nobody takes the one for the other. */
+/**
+ * Returns the JSON form of an entry. Values that are not UTF-8 use `valueBase64`, so the two cannot be
+ * confused.
+ */
 export function jsonOf({ key, value, version }: Entry<Uint8Array>): object {
   try {
     const text = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true }).decode(value);
@@ -98,7 +101,10 @@ export function jsonOf({ key, value, version }: Entry<Uint8Array>): object {
   }
 }
 
-/** Says what Ctrl-C leaves open, and then ends as any program does, so that a script ends with it. */
+/**
+ * Runs a write. On Ctrl-C, warns that the outcome is unknown and re-raises SIGINT, so that a calling script
+ * stops too.
+ */
 export async function writing<Result>(write: () => Promise<Result>): Promise<Result> {
   const interrupted = () => {
     say('interrupted: the write may have been applied, or may still be');

@@ -1,6 +1,6 @@
 /**
- * `--kube`, and what says which store in Kubernetes is meant. `kubectl kvorum` adds it by itself. A command
- * never goes from a store on this machine to one in a cluster unless it is told to.
+ * The `--kube` option and the options that select a cluster in Kubernetes. `kubectl kvorum` implies `--kube`.
+ * Without it, a command never falls back from a local cluster to Kubernetes.
  */
 import { Option } from 'commander';
 import type { Command } from 'commander';
@@ -16,7 +16,7 @@ interface KubeOptions extends PlaceOptions, StoreOptions {
 }
 
 const refinements = ['context', 'namespace', 'cluster'] as const;
-/** They ask no store. */
+/** Commands that skip cluster discovery. */
 const localCommands = new Set(['start', 'restore', 'completion', completionQuestion]);
 
 export function addKubeOptions(program: Command): void {
@@ -40,18 +40,18 @@ export function addKubeOptions(program: Command): void {
     });
 }
 
-/** Sets the options by which all commands reach the store. */
+/** Discovers the cluster and stores its connection details in the global options. */
 async function find(program: Command, options: KubeOptions): Promise<void> {
   const begunAt = performance.now();
   try {
-    // Loaded for this alone: it is large.
+    // Imported lazily, because the Kubernetes client is large.
     const { findStore } = await import('./kubernetes/store-place.js');
     const place = await findStore(options, options.timeout);
     say(place.name);
     program.setOptionValue('place', place);
   } catch (cause) {
     if (cause instanceof UsageError || cause instanceof KvorumError) throw cause;
-    // Nobody foresaw it; yet no store has been asked.
+    // The error is unexpected, but no request has been sent to Kvorum, so nothing was applied.
     throw new UnavailableError(String(cause), { code: 'no-kubernetes', applied: 'nothing', cause });
   }
   const leftMs = options.timeout - (performance.now() - begunAt);

@@ -1,4 +1,4 @@
-/** `lock`: runs a command while nobody else holds the lock. */
+/** The `lock` command: runs a command while holding a distributed lock. */
 import { hostname } from 'node:os';
 import { withLock } from '../client/index.js';
 import { runCommand } from './child-command.js';
@@ -7,11 +7,11 @@ import type { StoreOptions } from './store-options.js';
 import { argumentText } from './value-source.js';
 
 export interface LockOptions extends StoreOptions {
-  /** In milliseconds. */
+  /** TTL of the lock, in milliseconds. */
   ttl: number;
 }
 
-/** Resolves to the command's own exit code. */
+/** Runs `command` under the lock and resolves to its exit code. */
 export async function lock(key: string, command: readonly string[], options: LockOptions): Promise<number> {
   const settings = {
     ttl: options.ttl / 1_000,

@@ -1,14 +1,18 @@
 #!/usr/bin/env node
-/** `kvorum`: the store at the terminal and in scripts; and what makes or starts a store on this machine. */
+/**
+ * Entry point of the `kvorum` CLI. Dispatches to the client commands, or to the launcher for local clusters.
+ */
 
-/** Their options and exit codes are their own; how a store is reached is none of them. */
+/**
+ * Commands handled by the launcher. They have their own options and exit codes, and no connection options.
+ */
 const launchers: Record<string, () => Promise<unknown>> = {
   start: () => import('../launcher/main.js'),
   restore: () => import('../launcher/restore.js'),
 };
 const [, , first = '', second = ''] = process.argv;
 if (first === 'help' && second === 'start') process.argv.splice(2, 2, second, '--help');
-/** Without a new folder it brings keys back into a store that runs, as a client. */
+/** With `--data-dir`, `restore` creates a new cluster. Otherwise it restores keys into a running one. */
 const isForNewStore = process.argv.some((word) => /^--data-dir(=|$)/.test(word));
 const name = process.argv[2] ?? '';
 const launch = name === 'restore' && !isForNewStore ? undefined : launchers[name];

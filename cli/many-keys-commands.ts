@@ -1,4 +1,4 @@
-/** `ls`, `incr` and `txn`. */
+/** The `ls`, `incr` and `txn` commands. */
 import { isUtf8 } from 'node:buffer';
 import { buffer } from 'node:stream/consumers';
 import { ask, storeOf as partsOf } from '../client/json-call.js';
@@ -20,11 +20,11 @@ export interface LsOptions extends StoreOptions {
 export interface IncrOptions extends StoreOptions {
   min?: number;
   max?: number;
-  /** In milliseconds. */
+  /** TTL of a newly created counter, in milliseconds. */
   ttl?: number;
 }
 
-/** Written as they come: there may be millions. */
+/** Prints keys as they arrive, because there may be millions. */
 export async function ls(prefix: string, options: LsOptions): Promise<Ending> {
   const { output, recursive = false, long = false, reverse } = options;
   const delimiter = recursive ? undefined : '/';
@@ -46,7 +46,7 @@ export async function incr(key: string, by: number, options: IncrOptions): Promi
   return 'done';
 }
 
-/** Its content is what `/v1/txn` takes, and so is the answer what that gives. */
+/** Sends the JSON in `file` to `/v1/txn` and prints the response. */
 export async function txn(file: string, options: StoreOptions): Promise<Ending> {
   const content = jsonIn(await contentOf(file), file);
   const call = { method: 'POST', target: '/v1/txn', content, field: 'rows' } as const;
@@ -65,7 +65,7 @@ function jsonIn(source: string, file: string): object {
     const content = JSON.parse(source) as unknown;
     if (typeof content === 'object' && content !== null) return content;
   } catch {
-    // As below.
+    // Invalid JSON is reported below.
   }
   throw new UsageError(`${file} is no JSON object such as {"if":[…],"do":[…],"read":[…]}`);
 }

@@ -1,4 +1,7 @@
-/** The commands for many keys, for files, and for those who wait, as `--help` shows them. */
+/**
+ * Defines the arguments and help text of the listing, export, backup, history, watch, lock, counter and
+ * transaction commands.
+ */
 import { InvalidArgumentError, Option } from 'commander';
 import type { Command } from 'commander';
 import { backup, isBackupPlace, verifyBackups } from './backup-command.js';

@@ -1,4 +1,4 @@
-/** Data goes to stdout, byte for byte, and everything that is said to a person to stderr. */
+/** CLI output. Data goes to stdout unmodified, and messages for the user go to stderr. */
 import { writeSync } from 'node:fs';
 import { exitCodes } from './exit-codes.js';
 
@@ -6,8 +6,9 @@ const stdoutDescriptor = 1;
 const patienceMs = 2_000;
 
 /**
- * Resolves once all of it is written. Node's own stream takes a part for the whole where a disk becomes full.
- * The command ends where nobody reads any more, as behind `head`: a list or a watch would go on for nothing.
+ * Writes to stdout and resolves when all bytes are written. Uses `writeSync` because the Node.js stream
+ * treats a partial write on a full disk as success. Exits successfully on EPIPE, as when piped into `head`,
+ * so that a list or watch does not keep running.
  */
 export async function writeData(data: string | Uint8Array): Promise<void> {
   const bytes = typeof data === 'string' ? Buffer.from(data) : data;
@@ -25,7 +26,7 @@ function isUnread(error: unknown): boolean {
   return (error as NodeJS.ErrnoException | null | undefined)?.code === 'EPIPE';
 }
 
-/** To a pipe that does not block. */
+/** Writes the remaining bytes to a non-blocking pipe that is currently full. */
 function drain(bytes: Uint8Array): Promise<void> {
   return new Promise((resolve, reject) => {
     process.stdout.write(bytes, (error) => {
@@ -40,11 +41,12 @@ export function writeJson(value: object): Promise<void> {
   return writeData(`${JSON.stringify(value)}\n`);
 }
 
+/** Prints a message for the user to stderr. */
 export function say(text: string): void {
   process.stderr.write(`kvorum: ${text}\n`);
 }
 
-/** A person at a terminal is told that the command still tries. */
+/** Runs `ask`, and prints a notice to a terminal if it has not finished after two seconds. */
 export async function patiently<Result>(ask: () => Promise<Result>): Promise<Result> {
   const tell = () => {
     if (process.stderr.isTTY) say('no answer yet, still trying (--timeout)');
@@ -57,7 +59,7 @@ export async function patiently<Result>(ask: () => Promise<Result>): Promise<Res
   }
 }
 
-/** Columns under their titles. */
+/** Formats rows as aligned columns. The first row is the header. */
 export function tableOf(rows: readonly (readonly string[])[]): string {
   const widths = (rows[0] ?? []).map((_, column) => Math.max(...rows.map((row) => row[column]?.length ?? 0)));
   const lineOf = (row: readonly string[]) => row.map((cell, column) => cell.padEnd(widths[column] ?? 0));

@@ -1,7 +1,7 @@
 /**
- * One address on this machine for the live page, which the controller serves, and the data browser, which the
- * workers do, wherever they are. Others on this machine, and pages of other sites, do not get in: the store
- * may take whoever comes this way for the person who started it.
+ * Local reverse proxy that serves the status page (from the controller) and the data browser (from the
+ * workers) at one URL. It blocks other local users and cross-origin requests, because proxied requests may
+ * carry the privileges of the user who started it.
  */
 import { randomBytes, timingSafeEqual } from 'node:crypto';
 import { createServer } from 'node:http';
@@ -14,19 +14,19 @@ import type { AgentFetch } from './agent-fetch.js';
 
 export interface PageProxyOptions {
   workers: readonly string[];
-  /** Asked again and again, since another one may be active by now. */
+  /** Returns the controller URLs. Called per request, because the active controller can change. */
   controllers: () => Promise<readonly string[]>;
   fetch: AgentFetch;
-  /** For whoever sends none. */
+  /** Token for requests that have no `Authorization` header. */
   token: string | undefined;
 }
 
 const host = '127.0.0.1';
 const bodyBytesMax = 2 ** 26;
 const askMs = 3_000;
-/** What the pages send, and a store understands. */
+/** Request headers that are forwarded. */
 const passedOn = ['accept', 'content-type', 'if-match', 'if-none-match', 'idempotency-key', 'authorization'];
-/** Of the connection to the store, and not of this one. */
+/** Response headers that describe the upstream connection and are not forwarded. */
 const ownFields = new Set(['connection', 'keep-alive', 'transfer-encoding', 'content-length']);
 const newSecret = () => randomBytes(18).toString('base64url');
 
@@ -35,7 +35,7 @@ export class PageProxy {
   private readonly guard = new BrowserGuard({});
   private readonly session = newSecret();
   private readonly link = newSecret();
-  /** Other programs can see it, as an argument of the one that opens the browser. */
+  /** Secret for opening the browser. Single-use, because other processes can see command-line arguments. */
   private singleUseLink = newSecret();
   private worker = 0;
   private port = 0;
@@ -46,7 +46,7 @@ export class PageProxy {
     });
   }
 
-  /** `port`: 0 for any that is free. Throws where it is in use. */
+  /** Listens on `port`, or on any free port if it is 0. Throws if the port is in use. */
   async listen(port: number): Promise<void> {
     await new Promise<void>((resolve, reject) => {
       this.server.once('error', reject);
@@ -60,7 +60,7 @@ export class PageProxy {
     this.server.closeAllConnections();
   }
 
-  /** For people to copy. */
+  /** Reusable sign-in URL for the user to copy. */
   get address(): string {
     return `http://${host}:${this.port}/open/${this.link}`;
   }
@@ -70,7 +70,7 @@ export class PageProxy {
   }
 
   private get cookieName(): string {
-    // Browsers keep them for all ports alike.
+    // Cookies are shared across ports, so include the port in the name.
     return `kvorum-ui-${this.port}`;
   }
 
@@ -119,7 +119,7 @@ export class PageProxy {
     return [...workers.slice(this.worker), ...workers.slice(0, this.worker)];
   }
 
-  /** One that stands by has a page too, which says little. */
+  /** Moves the active controller to the front. A standby serves only a placeholder page. */
   private async activeFirst(controllers: readonly string[]): Promise<readonly string[]> {
     if (controllers.length < 2) return controllers;
     for (const url of controllers) {
@@ -137,7 +137,10 @@ export class PageProxy {
     return this.options.fetch(url, { ...usual, ...init, signal });
   }
 
-  /** To the first that answers. What the pages write has a name, so it is applied once all the same. */
+  /**
+   * Forwards a request to the first server that responds. Retrying is safe because the UI's writes carry
+   * idempotency keys.
+   */
   private async passOn(
     request: IncomingMessage,
     response: ServerResponse,
@@ -171,7 +174,10 @@ export class PageProxy {
   }
 }
 
-/** `token`: for whoever sends none. Controllers want none, and speak no TLS. */
+/**
+ * Returns the headers to forward, using `token` if the request has none. Pass no token for controllers, which
+ * need none and do not support TLS.
+ */
 function fieldsOf({ headers }: IncomingMessage, token: string | undefined): Record<string, string> {
   const fields = passedOn.flatMap((name): [string, string][] => {
     const value = headers[name];
@@ -187,13 +193,13 @@ function isSame(given: string, secret: string): boolean {
   return one.length === other.length && timingSafeEqual(one, other);
 }
 
-/** As the store itself would say it, since its pages read that. */
+/** Sends an error in the API's problem format, which the UI can parse. */
 function refuse(response: ServerResponse, status: number, detail: string): void {
   response.writeHead(status, { 'Content-Type': 'application/problem+json', 'Cache-Control': 'no-store' });
   response.end(`${JSON.stringify({ status, code: 'ui', detail })}\n`);
 }
 
-/** Undefined without one; null if it is too large. */
+/** Reads the request body. Returns undefined for GET and HEAD, and null if it is too large. */
 async function bodyOf(request: IncomingMessage): Promise<Uint8Array | undefined | null> {
   const chunks: Buffer[] = [];
   let length = 0;

@@ -1,6 +1,6 @@
 /**
- * How long a command tries that has a long way to go. Whether there is a store shows within `--timeout`, and
- * whether it lets the command in; later it may be out of reach for longer, since much is done by then.
+ * Timeout policy for long-running commands. The initial connectivity and authentication check uses
+ * `--timeout`. Later requests tolerate longer outages, because aborting would waste the work already done.
  */
 import { whoami } from '../client/index.js';
 import { storeOf } from './store-options.js';
@@ -8,7 +8,10 @@ import type { StoreOptions } from './store-options.js';
 
 const patienceMs = 50_000;
 
-/** Resolves to the limit of each request. Throws a `KvorumError` where no store answers. */
+/**
+ * Checks connectivity and returns the per-request timeout in milliseconds. Throws `KvorumError` if the check
+ * fails.
+ */
 export async function longPatience(options: StoreOptions): Promise<number> {
   await whoami(storeOf(options));
   return Math.max(patienceMs, options.timeout);

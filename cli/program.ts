@@ -1,4 +1,4 @@
-/** The commands and their options, as `--help` shows them. What they do is elsewhere. */
+/** Defines the CLI's commands, options and help text. The implementations are in other modules. */
 import { readFileSync } from 'node:fs';
 import { Argument, Command, InvalidArgumentError, Option } from 'commander';
 import { parseDurationMs, parseInteger, SettingError } from '../platform/configuration/setting.js';
@@ -25,8 +25,8 @@ import type { UiOptions } from './ui-command.js';
 import { explain, status } from './view-commands.js';
 
 /**
- * Runs a command to its end; `isWrite` says what an unforeseen failure may have left. A number is the exit
- * code of another program.
+ * Runs a command to completion. `isWrite` states whether an unexpected failure may have changed data. A
+ * numeric result is the exit code of a child process.
  */
 export type Run = (isWrite: boolean, work: () => Promise<Ending | number>) => Promise<void>;
 
@@ -191,7 +191,10 @@ function ttlOf(text: string): number | 'keep' {
   return text === 'keep' ? text : timeOf(text);
 }
 
-/** Elsewhere a time to live is a number of seconds, and a setting one of milliseconds: here it says which. */
+/**
+ * Parses a duration into milliseconds. A unit is required, because bare numbers mean seconds for API TTLs but
+ * milliseconds for settings.
+ */
 function timeOf(text: string): number {
   if (/^\d+$/.test(text)) throw new InvalidArgumentError(`It needs a unit: ${text}s or ${text}ms.`);
   return parsed(() => parseDurationMs(text, { min: 1, max: 2 ** 31 - 1 }));
@@ -210,7 +213,7 @@ function parsed(parse: () => number): number {
   }
 }
 
-/** Of the package that this belongs to, from the compiled tree. */
+/** Reads the version from package.json, relative to the compiled output. */
 function ownVersion(): string {
   const file = new URL('../../package.json', import.meta.url);
   return (JSON.parse(readFileSync(file, 'utf8')) as { version: string }).version;

@@ -1,6 +1,6 @@
 /**
- * `restore PREFIX`: keys of a backup back into the store, as a client writes them. What is there already is
- * left alone, so the command can be repeated, and goes on where it was.
+ * The `restore PREFIX` command: restores keys from a backup into a running cluster through the client API.
+ * Keys that are already restored are skipped, so rerunning the command resumes it.
  */
 import { existsSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -24,7 +24,7 @@ import { argumentText } from './value-source.js';
 
 export interface RestoreKeysOptions extends StoreOptions {
   from?: string;
-  /** Milliseconds since 1970. */
+  /** Recovery target time, in Unix milliseconds. */
   at?: number;
   backup?: string;
   store?: string;
@@ -43,7 +43,7 @@ export async function restoreKeys(prefix: string | undefined, options: RestoreKe
     throw new UsageError(
       `which keys? kvorum restore users/ brings back those that begin so, '' all; --data-dir makes a new store`,
     );
-  // The package of the command line alone has no server.
+  // The standalone CLI package does not include the server code.
   if (!existsSync(program))
     throw new UsageError('this package reads no backups: use the image, or a clone of the repository');
   const exposed = identityProblem();
@@ -62,7 +62,10 @@ export async function restoreKeys(prefix: string | undefined, options: RestoreKe
   }
 }
 
-/** The controller knows where the backups are. A folder is one of its machine. */
+/**
+ * Returns the controller's backup target. A directory target is usable only if the controller is on this
+ * host.
+ */
 async function placeOf(options: RestoreKeysOptions): Promise<string> {
   const controller = await findController(options);
   const place = controller === null ? null : await usualPlace(controller).catch(() => null);
@@ -103,7 +106,7 @@ class KeyRestore {
       const begunAt = performance.now();
       if (part.rows.length > 0) this.add(await this.send(part.rows));
       showProgress(part.done, partitions);
-      // Half of the time is left to others.
+      // Throttle to a 50% duty cycle, to leave capacity for other clients.
       await pause(performance.now() - begunAt);
     }
     if (output === 'json') await writeJson({ backup: id, instant, ...this.total });

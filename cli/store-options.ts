@@ -1,4 +1,4 @@
-/** Which store a command speaks to, and how long it tries. The same for all commands. */
+/** Connection options shared by all commands: the target cluster, credentials and timeout. */
 import { bytes, connect } from '../client/index.js';
 import type { Codec, Collection } from '../client/index.js';
 import type { AgentFetch } from './agent-fetch.js';
@@ -8,31 +8,35 @@ import type { StorePlace } from './kubernetes/store-place.js';
 
 export interface StoreOptions {
   endpoint?: string;
-  /** File with the CA of the store's certificate. */
+  /** Path of the CA certificate that signed the cluster's serving certificate. */
   ca?: string;
   timeout: number;
   output: 'text' | 'json';
-  /** In Kubernetes. */
+  /** Connection details of a cluster in Kubernetes. Set by `--kube`. */
   place?: StorePlace;
 }
 
-/** The workers that `npm start` starts: any of them may be away. */
+/** Default endpoints: all workers of `npm start`, because any one may be down. */
 const onThisMachine = 'localhost:7401,localhost:7402,localhost:7403,localhost:7404';
 
 type Address = Pick<StoreOptions, 'endpoint' | 'place'>;
 
-/** In Kubernetes, or given, or in the environment, or on this machine: never one after the other. */
+/**
+ * Returns the worker URLs from the first available source: `--kube`, `--endpoint`, `KVORUM_URL`, or the local
+ * default. An unreachable source never falls back to the next.
+ */
 export function endpointsOf({ endpoint, place }: Address): string[] {
   if (place !== undefined) return place.endpoints;
   const given = endpoint ?? environmentText('KVORUM_URL') ?? onThisMachine;
   return given.split(',').map(urlOf);
 }
 
-/** Nobody said which store. */
+/** Returns whether no cluster was specified, so that the local default applies. */
 export function isUsualStore({ endpoint, place }: Address): boolean {
   return place === undefined && endpoint === undefined && environmentText('KVORUM_URL') === undefined;
 }
 
+/** Normalizes an address to a URL, defaulting to `http://`. Throws `UsageError` if it is invalid. */
 export function urlOf(address: string): string {
   const trimmed = address.trim().replace(/\/+$/, '');
   const url = trimmed.includes('://') ? trimmed : `http://${trimmed}`;
@@ -40,19 +44,22 @@ export function urlOf(address: string): string {
   throw new UsageError(`'${trimmed}' is no address such as http://localhost:7401`);
 }
 
-/** Never an argument: `ps` shows those to everybody on the machine. */
+/**
+ * Returns the token from `KVORUM_TOKEN`. There is no flag for it, because `ps` shows arguments to all users.
+ */
 export function tokenOf(): string | undefined {
   const token = environmentText('KVORUM_TOKEN');
   if (token === undefined || /^[ -~]*\s*$/.test(token)) return token;
   throw new UsageError('KVORUM_TOKEN is not ASCII, so it cannot be sent');
 }
 
-/** Undefined where Node's own will do. */
+/** Returns a custom `fetch` for Kubernetes or a private CA, or undefined to use the built-in one. */
 export function fetchOf({ place, ca = environmentText('KVORUM_CA') }: StoreOptions): AgentFetch | undefined {
   if (place !== undefined) return place.fetch;
   return ca === undefined ? undefined : fetchWithCa(ca);
 }
 
+/** Returns a client for raw byte values, which writes them with `contentType` if given. */
 export function storeOf(options: StoreOptions, contentType?: string): Collection<Uint8Array> {
   const codec: Codec<Uint8Array> = contentType === undefined ? bytes : { ...bytes, contentType };
   const connection = { timeoutMs: options.timeout, token: tokenOf(), fetch: fetchOf(options) };

@@ -1,4 +1,6 @@
-/** `token new` and `whoami`: what lets a program in, and what it may do then. */
+/**
+ * The `token new` and `whoami` commands: generate a token, and show the caller's identity and permissions.
+ */
 import { whoami } from '../client/index.js';
 import { hashOfToken, newToken } from '../platform/access/static-token.js';
 import type { Ending } from './exit-codes.js';
@@ -6,7 +8,7 @@ import { writeData, writeJson } from './output.js';
 import { storeOf } from './store-options.js';
 import type { StoreOptions } from './store-options.js';
 
-/** The second line is what the file for --access needs. No store is asked. */
+/** Prints a new token, followed by its hash for the `--access` file. Does not contact a cluster. */
 export async function makeToken({ output }: StoreOptions): Promise<Ending> {
   const token = newToken();
   const tokenSha256 = hashOfToken(token);

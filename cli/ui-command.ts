@@ -1,4 +1,6 @@
-/** `ui`: the live page and the data browser at one address, in the browser if there is one. */
+/**
+ * The `ui` command: serves the status page and the data browser at one local URL, and opens it in a browser.
+ */
 import { spawn } from 'node:child_process';
 import { AccessError } from '../client/index.js';
 import { findController } from './controller-place.js';
@@ -15,7 +17,7 @@ export interface UiOptions extends ControllerOptions {
   open: boolean;
 }
 
-/** Goes on until it is interrupted. */
+/** Runs the proxy until the process is interrupted. */
 export async function ui(options: UiOptions): Promise<Ending> {
   const { place, timeout, port = 0 } = options;
   const workers = endpointsOf(options);
@@ -36,7 +38,10 @@ export async function ui(options: UiOptions): Promise<Ending> {
   return new Promise(() => undefined);
 }
 
-/** Who wants a token is there, and the page asks for it. */
+/**
+ * Checks that the cluster is reachable. An authentication error is accepted, because the UI prompts for a
+ * token.
+ */
 async function expectStore(
   workers: readonly string[],
   timeout: number,
@@ -49,7 +54,7 @@ async function expectStore(
   }
 }
 
-/** If there is a screen. Where it does not work the address is written all the same. */
+/** Opens the browser if a display is available. Failures are ignored, because the URL is also printed. */
 function openBrowser(address: string): void {
   const { platform, env } = process;
   const hasScreen = env.DISPLAY !== undefined || env.WAYLAND_DISPLAY !== undefined;

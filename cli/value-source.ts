@@ -1,4 +1,4 @@
-/** Where the value of a `put` comes from: the argument itself, stdin, or a file. */
+/** Reads the value for `put` or `append` from the argument, stdin or a file. */
 import { createReadStream, fstatSync } from 'node:fs';
 import { UsageError } from './exit-codes.js';
 
@@ -7,7 +7,7 @@ export interface Value {
   contentType: string;
 }
 
-/** No store can be set to take more. */
+/** The highest value size limit that a cluster can be configured with. */
 const valueBytesMax = 16 * 1024 * 1024;
 const binaryType = 'application/octet-stream';
 
@@ -26,8 +26,8 @@ export async function readValue(source: string | undefined): Promise<Value> {
 }
 
 /**
- * Node puts U+FFFD in the place of bytes that are not UTF-8: another key would be deleted, another value
- * stored than was typed.
+ * Returns an argument, rejecting it if it contains U+FFFD. Node.js substitutes that character for invalid
+ * UTF-8, so the command would otherwise act on a different key or value than the user typed.
  */
 export function argumentText(argument: string): string {
   if (!argument.includes('\ufffd')) return argument;
@@ -36,7 +36,9 @@ export function argumentText(argument: string): string {
   );
 }
 
-/** A forgotten value is not an empty one, as it would be with `/dev/null` for stdin. */
+/**
+ * Returns whether stdin is a pipe, file or socket. Prevents storing an empty value when stdin is `/dev/null`.
+ */
 function isGivenInput(): boolean {
   const input = fstatSync(0);
   return input.isFIFO() || input.isFile() || input.isSocket();

@@ -1,4 +1,4 @@
-/** `status` and `explain`: what fails, what it waits for, and the next command to type. */
+/** The `status` and `explain` commands, which report problems and suggest a next step for each. */
 import { KvorumError, UnavailableError } from '../client/index.js';
 import type { AgentFetch } from './agent-fetch.js';
 import { usualController } from './controller-place.js';
@@ -47,13 +47,13 @@ export async function status(options: ControllerOptions): Promise<Ending> {
 interface Seen {
   view: StatusView;
   findings: Finding[];
-  /** Null where the controller does not say. */
+  /** Restart safety report, or null if the controller did not provide one. */
   restarts: RestartsView | null;
 }
 
-/** The controller knows more; where it is away, or nobody says where it is, a worker tells what it sees. */
+/** Reads the status from the controller, which has more detail, or from a worker if it is down or unknown. */
 async function readStatus(options: ControllerOptions): Promise<Seen> {
-  // A silent controller leaves time for the workers.
+  // Reserve half of the timeout for the workers, in case the controller does not respond.
   const timeout = options.timeout / 2;
   const given = options.controller ?? (isUsualStore(options) ? usualController : undefined);
   const findings: Finding[] = [];
@@ -75,7 +75,7 @@ async function readStatus(options: ControllerOptions): Promise<Seen> {
   return { view, findings: [...findings, ...statusFindings(view).map(asTyped(place))], restarts };
 }
 
-/** Of several controllers one is active, and only that one knows. */
+/** Reads the restart safety report, trying each controller because only the active one serves it. */
 async function readRestarts(
   controllers: () => Promise<string[]>,
   timeout: number,
@@ -109,7 +109,7 @@ export async function explain(key: string, options: StoreOptions): Promise<Endin
   return isWritable(view) ? 'done' : 'no';
 }
 
-/** The next command has to reach the same store. */
+/** Returns a function that adapts a finding's suggested command to target the same cluster. */
 function asTyped(place: StorePlace | undefined): (finding: Finding) => Finding {
   return (finding) => (place === undefined ? finding : { ...finding, next: place.typed(finding.next) });
 }

@@ -1,4 +1,4 @@
-/** Asks workers or the controller what they see. Views are no keys: each is asked once. */
+/** Reads status endpoints of workers or the controller. Unlike key requests, each URL is tried only once. */
 import { AccessError, InvalidRequestError, UnavailableError, UnsupportedError } from '../client/index.js';
 import type { KvorumError } from '../client/index.js';
 import type { AgentFetch } from './agent-fetch.js';
@@ -9,10 +9,10 @@ export interface Seen<View> {
   view: View;
 }
 
-/** One that is silent must not use up the time of the others. */
+/** Timeout per URL, so that one unresponsive server does not use up the overall timeout. */
 const askMsMax = 3_000;
 
-/** The first answer. Throws what the last one said where there is none. */
+/** Tries `urls` in order and returns the first successful response. Throws the last error if all fail. */
 export async function readView<View>(
   urls: readonly string[],
   target: string,
@@ -61,7 +61,7 @@ async function ask<View>(fetch: AgentFetch, url: string, limitMs: number): Promi
     code?: string;
     detail?: string;
   };
-  // What a worker sees, or whom it takes the client for.
+  // Status responses contain `seenBy`, and `/v1/whoami` responses contain `subject`.
   const isView = typeof view === 'object' && view !== null && ('seenBy' in view || 'subject' in view);
   if (status === 200 && isView) return view as View;
   const facts = { code, applied: 'nothing' } as const;

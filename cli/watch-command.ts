@@ -1,4 +1,4 @@
-/** `watch`: prints changes as they are committed, keeps a folder equal, or runs a command after each. */
+/** The `watch` command: prints committed changes, syncs them to a directory, or runs a command for each. */
 import { watch as changesOf } from '../client/index.js';
 import type { Change } from '../client/index.js';
 import { runCommand } from './child-command.js';
@@ -15,11 +15,11 @@ export interface WatchCommandOptions extends StoreOptions {
   initial?: true;
 }
 
-/** A store may be away for so long before the watch ends. */
+/** Minimum time for which the watch retries an unreachable cluster before it fails. */
 const patienceMs = 60_000;
 const shownMax = 100;
 
-/** Ends by a signal, or where the store is away for too long. */
+/** Watches until the process receives a signal or the cluster stays unreachable past the timeout. */
 export async function watch(
   prefix: string,
   command: readonly string[],
@@ -35,7 +35,7 @@ export async function watch(
     if (command.length === 0 && (folder === undefined || output === 'json')) await tell(change, output);
     if (change.type === 'live') isLive = true;
     if (change.type === 'reset') isLive = false;
-    // Once for all that was there, and then for each change.
+    // Run the command once after the initial state, and then once per change.
     if (command.length > 0 && isLive) await run(command, change);
   }
   return 'done';
@@ -50,7 +50,7 @@ async function tell(change: Change<Uint8Array>, output: StoreOptions['output']):
   if (change.type === 'reset') say('the change history was compacted; listing all keys again');
 }
 
-/** On one line, and not all of it. */
+/** Formats a value as a single, truncated line. */
 function shown(value: Uint8Array): string {
   try {
     const text = new TextDecoder('utf-8', { fatal: true }).decode(value);
@@ -66,7 +66,7 @@ async function run(command: readonly string[], change: Change<Uint8Array>): Prom
   const named: Record<string, string> =
     'key' in change ? { KVORUM_KEY: change.key, KVORUM_VERSION: change.version } : {};
   const { code, told } = await runCommand(command, { environment: { KVORUM_CHANGE: type, ...named } });
-  // Ctrl-C means both.
+  // A signal such as Ctrl-C stops the watch as well as the command.
   if (told !== undefined) process.kill(process.pid, told);
   if (code !== 0) say(`${command[0]} ended with ${code}`);
 }

@@ -1,12 +1,12 @@
-/** Reads objects of the Kubernetes API, as the person whom the kubeconfig names. */
+/** Reads objects from the Kubernetes API with the user's kubeconfig credentials. */
 import { IsomorphicFetchHttpLibrary, KubeConfig, RequestContext } from '@kubernetes/client-node';
 import { AccessError, UnavailableError } from '../../client/index.js';
 import { UsageError } from '../exit-codes.js';
 
-/** What the library takes where it finds nothing. */
+/** Server URL that the Kubernetes client falls back to when it finds no configuration. */
 const libraryGuess = 'http://localhost:8080';
 
-/** From KUBECONFIG or ~/.kube/config, else from the service account inside a pod. */
+/** Loads the configuration from KUBECONFIG, ~/.kube/config, or the pod's service account, in that order. */
 export function readKubeConfig(context: string | undefined): KubeConfig {
   const config = new KubeConfig();
   try {
@@ -25,7 +25,7 @@ export function readKubeConfig(context: string | undefined): KubeConfig {
   );
 }
 
-/** The items of a list. Throws a `KvorumError`: nothing of a store has been asked yet. */
+/** Returns the items of a list resource. Throws a `KvorumError` stating that nothing was applied. */
 export async function readList<Item>(config: KubeConfig, path: string, timeoutMs: number): Promise<Item[]> {
   const server = config.getCurrentCluster()?.server ?? '';
   let status: number;
@@ -57,7 +57,7 @@ function parsed(text: string): { items?: unknown[]; message?: string } {
   }
 }
 
-/** With its cause: 'fetch failed' alone says nothing. */
+/** Formats an error with its causes, because a message such as "fetch failed" is not informative. */
 function textOf(error: unknown): string {
   if (!(error instanceof Error)) return String(error);
   const own = error.message === '' ? error.name : error.message;

@@ -1,6 +1,6 @@
 /**
- * `fetch` for addresses such as `http://kv-worker-0:8080`, whose hosts are pods. Where one is gone the client
- * goes on at the next, as it does with any addresses.
+ * Implements `fetch` for URLs whose host is a pod name, such as `http://kv-worker-0:8080`. If a pod is gone,
+ * the client fails over to the next one, as with any other endpoint.
  */
 import { Agent, request } from 'node:http';
 import type { ClientRequestArgs } from 'node:http';
@@ -15,7 +15,7 @@ export function podFetch(connect: ConnectToPod): AgentFetch {
   const agent = new PodAgent(connect);
   return fetchThrough(({ hostname, port, pathname, search }, { headers, ...options }) => {
     const target = { agent, hostname, port, path: pathname + search };
-    // The connection ends at the pod's own loopback address, where it answers to no other name.
+    // The connection terminates at the pod's loopback address, where other Host values are rejected.
     return request({ ...target, ...options, headers: { ...headers, Host: 'localhost' } });
   }, denialIn);
 }
@@ -34,7 +34,7 @@ class PodAgent extends Agent {
   }
 }
 
-/** As the store itself would say it, since trying again changes nothing. */
+/** Converts a denied port-forward to a Kvorum error response, so that the client does not retry it. */
 function denialIn(error: Error): Response | null {
   if (!(error instanceof PodConnectionError) || ![401, 403].includes(error.status)) return null;
   const { message, status } = error;

@@ -1,9 +1,9 @@
 /**
- * A connection to a port of a pod, through the API server, as `kubectl port-forward` makes one for each
- * connection to its local port. Nothing listens on this machine, so nobody else on it gets in.
+ * Opens a port-forward connection to a pod through the API server. Unlike `kubectl port-forward`, it opens no
+ * local listener, so other local users cannot use it.
  *
- * The library's own `PortForward` is not used: it leaves its stream open when the pod dies, and does not wait
- * for a slow reader.
+ * The library's `PortForward` is not used because it leaves its stream open when the pod dies and does not
+ * support backpressure.
  */
 import { Duplex } from 'node:stream';
 import type { KubeConfig } from '@kubernetes/client-node';
@@ -15,22 +15,22 @@ export interface PodPort {
   port: number;
 }
 
-/** No connection came about, so nothing was sent. */
+/** The connection could not be established, so no request was sent. */
 export class PodConnectionError extends Error {
   override readonly name = 'PodConnectionError';
-  /** By this the client knows. */
+  /** The client recognizes this code as meaning that the request was not sent. */
   readonly code = 'ECONNREFUSED';
 
   constructor(
     message: string,
-    /** Of the API server's answer; 0 without one. */
+    /** HTTP status from the API server, or 0 if it did not respond. */
     readonly status: number,
   ) {
     super(message);
   }
 }
 
-/** What is used of a WebSocket. */
+/** The subset of the WebSocket interface that is used. */
 interface FrameSocket {
   send(frame: Uint8Array, done: (error?: Error) => void): void;
   pause(): void;
@@ -40,7 +40,7 @@ interface FrameSocket {
 }
 
 const dataChannel = 0;
-/** Each channel begins with the number of the port. */
+/** Size of the port number that precedes the data on each channel. */
 const portBytes = 2;
 
 export async function connectToPod(config: KubeConfig, target: PodPort): Promise<Duplex> {
@@ -48,7 +48,7 @@ export async function connectToPod(config: KubeConfig, target: PodPort): Promise
   const [space, name] = [namespace, pod].map(encodeURIComponent);
   const path = `/api/v1/namespaces/${space}/pods/${name}/portforward?ports=${port}`;
   const stream = new PodStream();
-  // Without these it would open this program's own stdin.
+  // Without these streams, the handler would open this process's stdin.
   const streams = { stdin: stream, stdout: stream, stderr: stream };
   const handler = new WebSocketHandler(config, undefined, streams);
   const accept = (channel: number, data: Buffer) => stream.accept(channel, data);
@@ -69,7 +69,7 @@ class PodStream extends Duplex {
 
   constructor() {
     super({ allowHalfOpen: false });
-    // While no request uses it nobody else listens.
+    // An idle connection has no other error listener.
     this.on('error', () => undefined);
   }
 
@@ -79,7 +79,9 @@ class PodStream extends Duplex {
     if (this.destroyed) socket.terminate();
   }
 
-  /** Of the pod; on another channel than that of the data it tells what went wrong. */
+  /**
+   * Handles a frame from the pod. Frames on any channel other than the data channel carry an error message.
+   */
   accept(channel: number, data: Buffer): boolean {
     const bytes = this.begun.has(channel) ? data : data.subarray(portBytes);
     this.begun.add(channel);
@@ -89,7 +91,7 @@ class PodStream extends Duplex {
     return true;
   }
 
-  /** The pod is gone, or the way to it. What has arrived can still be read. */
+  /** Handles the WebSocket closing. Buffered data remains readable. */
   private close(): void {
     if (this.destroyed) return;
     if (this.readableLength > 0) this.push(null);
@@ -109,7 +111,7 @@ class PodStream extends Duplex {
     done(error);
   }
 
-  // What HTTP asks of a socket besides, and a stream has none of.
+  // No-op socket methods that the HTTP client requires but `Duplex` lacks.
   setKeepAlive(): this {
     return this;
   }

@@ -1,6 +1,6 @@
 /**
- * Where a store in Kubernetes is: which `KvorumCluster`, and its workers' pods. Nothing is guessed: where a
- * namespace has several, a person has to say which.
+ * Discovers a `KvorumCluster` and its worker pods. If a namespace has several clusters, the user must select
+ * one.
  */
 import { UnavailableError } from '../../client/index.js';
 import type { AgentFetch } from '../agent-fetch.js';
@@ -9,23 +9,26 @@ import { readKubeConfig, readList } from './api-reader.js';
 import { podFetch } from './pod-fetch.js';
 import { connectToPod } from './pod-stream.js';
 
-/** As given; what is left out is taken from the kubeconfig, or is the only one there. */
+/**
+ * Cluster selection. Defaults come from the kubeconfig, and `cluster` defaults to the namespace's only one.
+ */
 export interface PlaceOptions {
   context?: string;
   namespace?: string;
   cluster?: string;
 }
 
+/** Connection details of a cluster in Kubernetes. */
 export interface StorePlace {
-  /** For people. */
+  /** Human-readable description. */
   name: string;
-  /** One for each worker's pod. */
+  /** One URL per worker pod. */
   endpoints: string[];
-  /** One for each operator's pod, of which one is active. */
+  /** Returns one URL per operator pod. Only one of them is active. */
   controllers: () => Promise<string[]>;
-  /** Reaches all of these. */
+  /** A `fetch` that can connect to these URLs. */
   fetch: AgentFetch;
-  /** A command for a store that nothing else is said of, as it has to be typed for this one. */
+  /** Adds the options that select this cluster to a suggested command line. */
   typed: (command: string) => string;
 }
 
@@ -59,7 +62,10 @@ export async function findStore(options: PlaceOptions, timeoutMs: number): Promi
   return { name: `store ${cluster} in ${place}`, endpoints, controllers, fetch, typed };
 }
 
-/** With the options that were given; kubectl has all but `--cluster`, which means something else there. */
+/**
+ * Adds the selection options to a `kvorum` or `kubectl` command. kubectl does not get `--cluster`, which has
+ * a different meaning there.
+ */
 export function typedFor(options: PlaceOptions, command: string): string {
   const [program = '', ...words] = command.split(' ');
   const isOurs = program === 'kvorum';
@@ -77,7 +83,7 @@ function theOnly(clusters: readonly NamedObject[], place: string): string {
   throw new UsageError(`there are several stores in ${place}: --cluster takes ${names.join(', ')}`);
 }
 
-/** The labels that its operator gives to a cluster's workers, and the chart to its operators. */
+/** Returns the label selector for a cluster's worker pods or operator pods. */
 export function selectorOf(cluster: string, component: 'worker' | 'operator' = 'worker'): string {
   const labels = { name: 'kvorum', instance: cluster, component };
   return Object.entries(labels)
@@ -85,7 +91,7 @@ export function selectorOf(cluster: string, component: 'worker' | 'operator' = '
     .join(',');
 }
 
-/** Those that are ready; where none is, those that may be soon. */
+/** Returns the URLs of the ready pods, or of all non-terminating pods if none is ready. */
 export function endpointsOf(pods: readonly WorkerPod[]): string[] {
   const staying = pods.filter(({ metadata }) => metadata.deletionTimestamp === undefined);
   const ready = staying.filter(({ status }) =>

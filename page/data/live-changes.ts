@@ -1,7 +1,7 @@
 /**
  * Reports changes to the displayed keys, using one watch that is closed while the page is hidden.
  *
- * When keys change faster than a person can follow, it refreshes periodically instead, to limit the load that
+ * When keys change faster than the user can follow, it refreshes periodically instead, to limit the load that
  * the page puts on a busy cluster.
  *
  *   connecting -> live -(unreachable)-> lost -> connecting      live -(too many)-> busy -(later)-> connecting
