@@ -77,7 +77,7 @@ export function planProcesses(
       ...(acceptLoss === '' ? [] : ['--accept-loss', acceptLoss]),
       ...(data.restore === '' ? [] : ['--restore', data.restore]),
       ...backupArguments(values, given),
-      ...['--replication-factor', String(replicationFactorChosen === true ? replicationFactor : 0)],
+      ...['--replication-factor', String(replicationFactorChosen ? replicationFactor : 0)],
       ...shared,
     ],
     logFile: data.logFile('controller'),

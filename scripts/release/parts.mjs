@@ -36,17 +36,7 @@ export function partsOf({ root, folder, version, registry }) {
   const client = `kvorum-client-${version}.tgz`;
   const commandLine = `kvorum-cli-${version}.tgz`;
   const run = (program, ...words) => execFileSync(program, words, { cwd: root, encoding: 'utf8' });
-  const pack = (workspace, file) => {
-    // The archive of the CLI would have the same name as that of the chart, so it is packed elsewhere first.
-    const directory = mkdtempSync(inFolder('pack-'));
-    const env = { ...process.env, KVORUM_IMAGE: `${image}:${version}` };
-    execFileSync('npm', ['pack', '--silent', '-w', workspace, '--pack-destination', directory], {
-      cwd: root,
-      env,
-    });
-    renameSync(path.join(directory, readdirSync(directory)[0]), file);
-    rmSync(directory, { recursive: true });
-  };
+  const pack = (workspace, file) => packWorkspace(root, workspace, file, `${image}:${version}`);
   return {
     'what the image is built from': {
       file: `kvorum-image-${version}.tar.gz`,
@@ -147,4 +137,17 @@ function packChart(root, folder, registry) {
   writeFileSync(values, ours);
   execFileSync(helm(), ['package', source, '--destination', folder], { encoding: 'utf8' });
   rmSync(path.dirname(source), { recursive: true });
+}
+
+/** Packs an npm workspace into `file`. `image` is the container image that the CLI's messages refer to. */
+function packWorkspace(root, workspace, file, image) {
+    // The archive of the CLI would have the same name as that of the chart, so it is packed elsewhere first.
+    const directory = mkdtempSync(`${file}-`);
+    const env = { ...process.env, KVORUM_IMAGE: image };
+    execFileSync('npm', ['pack', '--silent', '-w', workspace, '--pack-destination', directory], {
+      cwd: root,
+      env,
+    });
+    renameSync(path.join(directory, readdirSync(directory)[0]), file);
+    rmSync(directory, { recursive: true });
 }
