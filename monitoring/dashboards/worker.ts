@@ -161,7 +161,7 @@ const replication: Row = {
     }),
     lines({
       title: 'Waiting to be sent',
-      description: 'Near 8 MiB: that worker takes less than it is sent, and is cut off soon.',
+      description: 'Near the limit (32 MiB by default), the peer is too slow and will be disconnected.',
       queries: [{ expr: select('kvorum_peer_queue_bytes', own), legend: '{{peer}}' }],
       unit: 'bytes',
     }),

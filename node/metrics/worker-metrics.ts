@@ -304,7 +304,7 @@ export const peerMetrics = {
   ),
   queue: gauge(
     'kvorum_peer_queue_bytes',
-    'Bytes that wait to be sent to that worker. Near 8 MiB: it takes less than it is sent, and is cut off soon.',
+    'Bytes queued for the peer. Near the limit (32 MiB by default), the peer is too slow and will be disconnected.',
     { peer: [] },
   ),
 };

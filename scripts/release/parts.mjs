@@ -141,13 +141,13 @@ function packChart(root, folder, registry) {
 
 /** Packs an npm workspace into `file`. `image` is the container image that the CLI's messages refer to. */
 function packWorkspace(root, workspace, file, image) {
-    // The archive of the CLI would have the same name as that of the chart, so it is packed elsewhere first.
-    const directory = mkdtempSync(`${file}-`);
-    const env = { ...process.env, KVORUM_IMAGE: image };
-    execFileSync('npm', ['pack', '--silent', '-w', workspace, '--pack-destination', directory], {
-      cwd: root,
-      env,
-    });
-    renameSync(path.join(directory, readdirSync(directory)[0]), file);
-    rmSync(directory, { recursive: true });
+  // The archive of the CLI would have the same name as that of the chart, so it is packed elsewhere first.
+  const directory = mkdtempSync(`${file}-`);
+  const env = { ...process.env, KVORUM_IMAGE: image };
+  execFileSync('npm', ['pack', '--silent', '-w', workspace, '--pack-destination', directory], {
+    cwd: root,
+    env,
+  });
+  renameSync(path.join(directory, readdirSync(directory)[0]), file);
+  rmSync(directory, { recursive: true });
 }
