@@ -1,6 +1,6 @@
-/** Bytes that are no text, as JSON carries them. */
+/** Base64 conversion for binary values in JSON bodies. */
 
-/** Arguments that a function takes at once in every runtime. */
+/** Chunk size that stays within every runtime's limit on the number of function arguments. */
 const charactersMax = 8_192;
 
 export function base64Of(bytes: Uint8Array): string {

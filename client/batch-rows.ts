@@ -1,4 +1,4 @@
-/** Operations as `/v1/batch` takes them, in as many requests as they need. */
+/** Sends operations to `/v1/batch`, split into as many requests as the server's limits require. */
 import type { WriteOptions } from './collection.js';
 import { KvorumError, UnknownOutcomeError } from './errors.js';
 import { askToWrite } from './json-call.js';
@@ -6,7 +6,7 @@ import type { Row } from './json-call.js';
 import type { StoreCollection } from './store-collection.js';
 import type { CallOptions } from './transport.js';
 
-/** With the whole key. */
+/** A batch operation in wire format. `key` includes the collection's prefix. */
 export interface OperationRow extends Omit<Row, 'version'>, WriteOptions {
   op: string;
 }
@@ -19,11 +19,14 @@ interface Answer {
   results: ResultRow[];
 }
 
-/** The store's own bounds are 1,000 operations, and 8 MiB as JSON, where a character may take six bytes. */
+/**
+ * Limits per request. The server allows 1,000 operations and 8 MiB of JSON, where a character can take six
+ * bytes.
+ */
 const operationsMax = 1_000;
 const lengthMax = 2 ** 20;
 
-/** Tells the results in their order, as they come. The limits of time are those of each request. */
+/** Executes `rows` and yields their results in order. `timeoutMs` applies to each request. */
 export async function* performRows(
   store: StoreCollection<unknown>,
   rows: readonly OperationRow[],
@@ -40,7 +43,7 @@ export async function* performRows(
       yield* (await askToWrite<Answer>(store, keys, call, versionsIn)).results;
     } catch (error) {
       if (from === 0 || !(error instanceof KvorumError)) throw error;
-      // Of the batch as a whole some was.
+      // Earlier requests succeeded, so the batch has been partly applied.
       const { message, code, requestId, attempts } = error;
       const facts = { code, requestId, attempts, cause: error, applied: 'unknown' } as const;
       throw new UnknownOutcomeError(`After ${from} of ${rows.length} operations: ${message}`, facts);
@@ -49,7 +52,10 @@ export async function* performRows(
   }
 }
 
-/** As many as one request takes. What was read is not written in it, since it may have to be read again. */
+/**
+ * Returns the leading rows that fit in one request. Stops before a write to a key that the request reads,
+ * because that read may have to be repeated.
+ */
 function firstOf(rows: readonly OperationRow[]): readonly OperationRow[] {
   const read = new Set<string>();
   let length = 0;

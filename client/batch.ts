@@ -1,4 +1,4 @@
-/** `batch`: many operations in few requests. */
+/** `batch`: executes many independent operations with few requests. */
 import { performRows } from './batch-rows.js';
 import type { OperationRow } from './batch-rows.js';
 import type { Collection, WriteOptions } from './collection.js';
@@ -7,6 +7,7 @@ import { optionFieldsOf, rowOf, storeOf, valueIn } from './json-call.js';
 import type { StoreCollection } from './store-collection.js';
 import type { CallOptions } from './transport.js';
 
+/** One operation of a {@link batch}. */
 export type BatchOperation<Value> =
   | { op: 'get'; key: string }
   | ({ op: 'put'; key: string; value: Value } & WriteOptions)
@@ -14,12 +15,13 @@ export type BatchOperation<Value> =
   /** Extends an existing TTL or claim to `ttl` seconds. Any other key results in a conflict. */
   | { op: 'renew'; key: string; ttl: number; ifMatch?: string };
 
+/** The result of one operation of a {@link batch}. */
 export type BatchResult<Value> =
-  /** `value` is that of a `get`. */
+  /** The operation succeeded. `value` is present only for a `get`. */
   | { type: 'done'; key: string; value?: Value; version: string }
-  /** There was nothing to get or to delete. */
+  /** The key of a `get` or `delete` does not exist. */
   | { type: 'absent'; key: string }
-  /** The condition did not hold: `version` is the current one, undefined if there is none. */
+  /** The condition was not met. `version` is the current version, or undefined if the key does not exist. */
   | { type: 'conflict'; key: string; version: string | undefined };
 
 const done = 300;
@@ -27,10 +29,21 @@ const absent = 404;
 const tooLarge = 413;
 
 /**
- * Performs each operation for itself, those of one key in their order, and resolves to their results. Throws
- * if one could not be performed; others may have been then.
+ * Executes multiple operations independently, not atomically. Operations on the same key run in order. Large
+ * batches are split into several requests.
  *
- *     await batch(kv, [{ op: 'put', key: 'a', value: '1' }, { op: 'delete', key: 'b' }]);
+ * @param collection - The collection that contains the keys.
+ * @param operations - The operations to execute.
+ * @param limits - Abort signal and timeout. `timeoutMs` applies to each request.
+ * @returns One result per operation, in order. Missing keys and unmet conditions are results, not errors.
+ * @throws {@link InvalidValueError} if a value cannot be encoded or decoded.
+ * @throws {@link KvorumError} if an operation cannot be executed. If `applied` is `unknown`, other operations
+ *   may have been applied.
+ * @example
+ * const [put, deleted] = await batch(kv, [
+ *   { op: 'put', key: 'a', value: '1' },
+ *   { op: 'delete', key: 'b' },
+ * ]);
  */
 export async function batch<Value>(
   collection: Collection<Value>,
@@ -63,7 +76,7 @@ async function resultsOf<Value>(
       const value = op === 'get' ? { value: await valueIn(store, { ...row, key: store.prefix + key }) } : {};
       results.push({ type: 'done', key, ...value, version: version ?? '' });
     } else if (status === tooLarge) {
-      // The values before it fill the answer.
+      // Earlier values filled the response, so read this key separately.
       const entry = await store.get(key, limits);
       results.push(entry === undefined ? { type: 'absent', key } : { type: 'done', ...entry });
     } else {
@@ -77,7 +90,7 @@ async function rowFor<Value>(
   store: StoreCollection<Value>,
   operation: BatchOperation<Value>,
 ): Promise<OperationRow> {
-  // Refuses what is no key.
+  // Throws if the key is invalid.
   store.targetOf(operation.key);
   const key = store.prefix + operation.key;
   if (operation.op === 'get') return { ...operation, key };

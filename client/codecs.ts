@@ -1,15 +1,40 @@
-/** How values become bytes and come back. Nothing is guessed from what is stored. */
+/**
+ * Codecs, which convert between application values and stored bytes. The format is never inferred from stored
+ * data.
+ */
 import { InvalidValueError } from './errors.js';
 import type { SchemaIssue, StandardSchema } from './standard-schema.js';
 
+/** Converts the values of a collection to and from bytes. Pass one to {@link Collection.collection}. */
 export interface Codec<Value> {
-  /** Stored beside the value, and served with it. */
+  /** Media type that is stored and served with each value. */
   readonly contentType: string;
+  /**
+   * Serializes a value.
+   *
+   * @param value - The value to store.
+   * @returns Bytes, or a string to store as UTF-8.
+   * @throws If the value is invalid. The client reports this as an {@link InvalidValueError}.
+   * @example
+   * await json().encode({ a: 1 }); // '{"a":1}'
+   */
   encode(value: Value): string | Uint8Array | Promise<string | Uint8Array>;
+  /**
+   * Deserializes a value.
+   *
+   * @param bytes - The stored bytes.
+   * @returns The decoded value.
+   * @throws If the bytes are invalid. The client reports this as an {@link InvalidValueError}.
+   * @example
+   * await text.decode(new Uint8Array([104, 105])); // 'hi'
+   */
   decode(bytes: Uint8Array): Value | Promise<Value>;
 }
 
-/** UTF-8. Bytes that are none are refused, and so is half a character, which would come back as another. */
+/**
+ * The default codec: UTF-8 strings. Rejects invalid UTF-8, and unpaired surrogates, which would not
+ * round-trip.
+ */
 export const text: Codec<string> = {
   contentType: 'text/plain; charset=utf-8',
   encode(value) {
@@ -19,6 +44,7 @@ export const text: Codec<string> = {
   decode: textOf,
 };
 
+/** Codec for raw bytes, stored as `application/octet-stream`. */
 export const bytes: Codec<Uint8Array> = {
   contentType: 'application/octet-stream',
   encode: (value) => value,
@@ -26,8 +52,14 @@ export const bytes: Codec<Uint8Array> = {
 };
 
 /**
- * JSON, checked by a schema of any library that implements Standard Schema. A value that the schema would not
- * take when it is read back is not written. Without a schema nothing is checked.
+ * Creates a JSON codec with optional validation. Values are validated on both reads and writes, so a value
+ * that could not be read back is never stored.
+ *
+ * @param schema - A {@link StandardSchema}, such as a Zod schema. By default, values are not validated.
+ * @returns A codec for `application/json`. Calls that use it throw {@link InvalidValueError} for invalid
+ *   values.
+ * @example
+ * const users = kv.collection('users/', json(z.object({ name: z.string() })));
  */
 export function json<Value = unknown>(schema?: StandardSchema<unknown, Value>): Codec<Value> {
   const parse = async (source: string): Promise<Value> => {

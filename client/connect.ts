@@ -1,4 +1,4 @@
-/** The way in: which store, and how it is reached. */
+/** `connect`: creates a client from endpoints, credentials and timeouts. */
 import { text } from './codecs.js';
 import type { Collection } from './collection.js';
 import { InvalidRequestError } from './errors.js';
@@ -8,27 +8,39 @@ import { StoreCollection } from './store-collection.js';
 import { Transport } from './transport.js';
 import type { Token } from './token-source.js';
 
+/** Options for {@link connect}. */
 export interface ConnectOptions {
-  /** Else `KVORUM_TOKEN`, if there is one. */
+  /** Bearer token, or a function that returns one. Defaults to the environment variable `KVORUM_TOKEN`. */
   token?: Token | undefined;
-  /** For calls that do not say; 15,000 unless said otherwise. */
+  /**
+   * Default timeout per call, in milliseconds.
+   *
+   * @defaultValue 15000
+   */
   timeoutMs?: number | undefined;
-  /** Another than the runtime's own. */
+  /** Custom `fetch` implementation. Defaults to the global `fetch`. */
   fetch?: Fetch | undefined;
 }
 
-/** Enough for a store that tries for five seconds, says that it cannot, and then can. */
+/** Long enough to retry successfully after a worker has spent its five-second deadline and returned 503. */
 const timeoutMsUsual = 15_000;
 
-/** The workers that `npm start` starts: any of them may be away. */
+/** Default endpoints: all workers of `npm start`, because any one may be down. */
 const onThisMachine =
   'http://localhost:7401,http://localhost:7402,http://localhost:7403,http://localhost:7404';
 
 /**
- * A store at one or several addresses. Where none are given `KVORUM_URL` has them, separated by commas; else
- * it is the one on this machine. Nothing is sent before the first call, and nothing has to be closed.
+ * Creates a client. No request is sent until the first call, and the client does not need to be closed. It
+ * uses one endpoint at a time and fails over to the others.
  *
- *     const kv = connect('http://localhost:7401');
+ * @param addresses - Worker URLs, as an array or a comma-separated string. Defaults to the environment
+ *   variable `KVORUM_URL`, or else to the local cluster on ports 7401 to 7404.
+ * @param options - Token, default timeout (15,000 ms) and custom `fetch`.
+ * @returns A collection of all keys, with UTF-8 string values.
+ * @throws {@link InvalidRequestError} if the list is empty or an address is not an HTTP or HTTPS URL.
+ * @example
+ * const kv = connect('http://localhost:7401');
+ * await kv.put('greeting', 'hello');
  */
 export function connect(
   addresses: string | readonly string[] = setting('KVORUM_URL') ?? onThisMachine,
@@ -42,16 +54,16 @@ export function connect(
 function endpointOf(address: string): string {
   const trimmed = address.trim();
   try {
-    // Also refuses ports that there are none of.
+    // The URL parser also rejects out-of-range ports.
     new URL(trimmed);
     if (/^https?:\/\/[^/?#@]+[^?#]*$/.test(trimmed)) return trimmed.replace(/\/+$/, '');
   } catch {
-    // As below.
+    // An invalid URL is reported below.
   }
   throw invalid(`'${trimmed}' is no address such as http://localhost:7401`);
 }
 
-/** Browsers have no environment, and Deno may forbid to look. */
+/** Reads an environment variable. Returns undefined if it is empty, in browsers, or if Deno denies access. */
 function setting(name: string): string | undefined {
   const { process } = globalThis as { process?: { env?: Record<string, string | undefined> } };
   try {

@@ -1,24 +1,38 @@
-/** `increment`: a number that many add to at once, each exactly once. */
+/** `increment`: atomic counters. */
 import type { Collection } from './collection.js';
 import { KvorumError, OutOfBoundsError } from './errors.js';
 import { storeOf } from './json-call.js';
 import type { CallOptions } from './transport.js';
 
+/** Options for {@link increment}. */
 export interface IncrementOptions extends CallOptions {
-  /** Throws an `OutOfBoundsError` where the number would become less. */
+  /** Inclusive lower bound for the result. By default there is none. */
   min?: number | undefined;
-  /** Or more. */
+  /** Inclusive upper bound for the result. By default there is none. */
   max?: number | undefined;
-  /** Seconds after which the number ends, from when it was made: then it is 0 again. */
+  /**
+   * TTL in seconds, applied only if this call creates the counter. After it expires, counting restarts at 0.
+   */
   ttl?: number | undefined;
 }
 
 /**
- * Adds to a whole number, which is kept as text, and is 0 where the key is absent. Resolves to the new one.
+ * Atomically adds to an integer counter, which is stored as decimal text. A missing key counts as 0.
+ * Automatic retries never apply an increment twice.
  *
- *     await increment(kv, 'hits');
- *     await increment(kv, 'stock', -1, { min: 0 });
- *     await increment(kv, 'requests/ada', 1, { max: 100, ttl: 60 });
+ * @param collection - The collection that contains the key.
+ * @param key - The counter's key.
+ * @param by - The integer to add, which may be negative. Defaults to 1.
+ * @param options - Bounds, `ttl` in seconds, abort signal and timeout.
+ * @returns The new value.
+ * @throws {@link OutOfBoundsError} if the result would be below `min` or above `max`. The counter is
+ *   unchanged.
+ * @throws {@link InvalidRequestError} with the code `not-a-number` if the stored value is not an integer.
+ * @throws {@link UnknownOutcomeError} if the increment may or may not have been applied.
+ * @example
+ * const hits = await increment(kv, 'hits');
+ * await increment(kv, 'stock', -1, { min: 0 });
+ * await increment(kv, 'requests/ada', 1, { max: 100, ttl: 60 });
  */
 export async function increment(
   collection: Collection<unknown>,

@@ -12,11 +12,13 @@ export interface DeadLetter extends Receipt {
   readonly originalKey: string;
 }
 
+/** Options for {@link redrive}. */
 export interface RedriveOptions extends CallOptions {
   /** Redrives only this job. It is the `key` of a {@link DeadLetter}. */
   key?: string | undefined;
 }
 
+/** The result of {@link redrive}. */
 export interface Redriven {
   /** Number of jobs that were moved back to the queue. */
   readonly redriven: number;
@@ -29,8 +31,13 @@ const redriveConcurrency = 8;
 
 /**
  * Lists the dead-lettered jobs of a queue, ordered by original key. Values are not decoded, because a job may
- * have failed for that reason. `timeoutMs` applies to each page.
+ * have failed for that reason.
  *
+ * @param collection - The collection that contains the queue.
+ * @param queue - The queue's prefix, such as `{mails}/`.
+ * @param options - Abort signal and timeout. `timeoutMs` applies to each page.
+ * @returns An async iterator over the dead-lettered jobs.
+ * @throws {@link KvorumError} during iteration if a page cannot be read.
  * @example
  * for await (const { key } of deadLetters(kv, '{mails}/')) console.log(await kv.get(key));
  */
@@ -49,10 +56,15 @@ export async function* deadLetters(
 
 /**
  * Moves dead-lettered jobs back to their queue, with their original keys and an attempt count of 0. Each job
- * is moved atomically. If the call fails, some jobs may have been moved, and it can be repeated. `timeoutMs`
- * applies to each request.
+ * is moved atomically.
  *
+ * @param collection - The collection that contains the queue.
+ * @param queue - The queue's prefix, such as `{mails}/`.
+ * @param options - Set `key` to move one job instead of all. `timeoutMs` applies to each request.
+ * @returns The number of jobs moved, and the keys that were skipped.
  * @throws {@link InvalidRequestError} if `key` is not in the dead-letter queue of `queue`.
+ * @throws {@link KvorumError} if a request fails. Some jobs may have been moved, and the call can be
+ *   repeated.
  * @example
  * const { redriven } = await redrive(kv, '{mails}/');
  */

@@ -1,22 +1,34 @@
-/** `deleteKeys`: all keys that begin alike. */
+/** `deleteKeys`: deletes all keys with a prefix. */
 import type { Collection } from './collection.js';
 import { ask, storeOf, targetOf } from './json-call.js';
 import type { CallOptions } from './transport.js';
 
-/** The limits of time are those of each request, which deletes for about five seconds. */
+/**
+ * Options for {@link deleteKeys}. `timeoutMs` applies to each request, which deletes for up to about five
+ * seconds.
+ */
 export interface DeleteKeysOptions extends CallOptions {
-  /** Only keys that begin so. */
+  /** Deletes only keys with this prefix. Defaults to the entire collection. */
   prefix?: string | undefined;
-  /** Needed where no prefix is left, of the collection or of the call: every key of the store is deleted. */
+  /**
+   * Confirms deleting every key in the cluster. Required if both `prefix` and the collection's prefix are
+   * empty.
+   */
   all?: boolean | undefined;
 }
 
 /**
- * Deletes all keys with a prefix, and returns how many it deleted. Dependent keys with another prefix are deleted
- * with their owner, but not counted. A key that is written concurrently may remain. If the call fails, some keys
- * may have been deleted; call it again.
+ * Deletes all keys with a prefix. The operation is not atomic, and a key that is written concurrently may
+ * remain.
  *
- *     await deleteKeys(kv, { prefix: 'tmp/' });
+ * @param collection - The collection that contains the keys.
+ * @param options - The `prefix`, abort signal and timeout per request.
+ * @returns The number of deleted keys. Dependent keys outside the prefix are deleted but not counted.
+ * @throws {@link InvalidRequestError} if the combined prefix is empty and `all` is not set.
+ * @throws {@link KvorumError} if a request fails. Some keys may have been deleted, and the call can be
+ *   repeated.
+ * @example
+ * const deleted = await deleteKeys(kv, { prefix: 'tmp/' });
  */
 export async function deleteKeys(
   collection: Collection<unknown>,

@@ -1,9 +1,9 @@
 /**
- * Which endpoint a client talks to: one, so that its connections are kept, until that fails. Of many calls
- * that fail there together only the first moves the client on.
+ * Endpoint selection. A client stays with one endpoint until it fails, so that connections are reused. If
+ * several calls fail on it concurrently, only the first failure advances to the next endpoint.
  */
 
-/** Clients begin at different ones, so that they do not all burden the first. */
+/** Picks the initial endpoint index from a random `chance` in [0, 1), to spread clients across workers. */
 export function firstEndpoint(count: number, chance: number): number {
   return Math.floor(chance * count) % count;
 }

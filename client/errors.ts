@@ -1,26 +1,32 @@
 /**
- * What a call throws. Each class is something else to do for the caller; `applied` says whether a write may
- * have happened all the same.
+ * Error classes of the client. Each class calls for a different reaction, and `applied` states whether a
+ * failed write may have taken effect.
  */
 
+/** The effect of a failed call: `nothing` was applied, or it is `unknown` whether a write took effect. */
 export type Applied = 'nothing' | 'unknown';
 
+/** Constructor options of {@link KvorumError}. */
 export interface ErrorFacts {
-  /** The store's own code, such as `no-quorum`, or what the client found, such as `no-answer`. */
+  /** Error code from the server, such as `no-quorum`, or from the client, such as `no-answer`. */
   code: string;
   applied: Applied;
-  /** Under this the log of the worker that answered has a line. */
+  /** ID of the request in the responding worker's log. */
   requestId?: string | undefined;
   attempts?: number;
   cause?: unknown;
 }
 
+/** Base class of all errors thrown by the client. An aborted call throws its signal's reason instead. */
 export class KvorumError extends Error {
   override name = 'KvorumError';
+  /** Machine-readable error code from the server, such as `no-quorum`, or the client, such as `no-answer`. */
   readonly code: string;
+  /** Whether a write may have taken effect despite the error. */
   readonly applied: Applied;
+  /** ID of the request in the responding worker's log, or undefined if the response had none. */
   readonly requestId: string | undefined;
-  /** How often the request was sent. */
+  /** Number of attempts that the client made. */
   readonly attempts: number;
 
   constructor(message: string, { code, applied, requestId, attempts = 0, cause }: ErrorFacts) {
@@ -32,7 +38,10 @@ export class KvorumError extends Error {
   }
 }
 
-/** The condition did not hold: `version` is the key's current one, undefined if the key is absent. */
+/**
+ * A condition such as `ifMatch` was not met. `version` is the key's current version, or undefined if it is
+ * absent.
+ */
 export class ConflictError extends KvorumError {
   override name = 'ConflictError';
   readonly version: string | undefined;
@@ -43,17 +52,17 @@ export class ConflictError extends KvorumError {
   }
 }
 
-/** The token is missing or wrong, or does not allow this. */
+/** Authentication or authorization failed: the token is missing, invalid or lacks a permission. */
 export class AccessError extends KvorumError {
   override name = 'AccessError';
 }
 
-/** The request itself is wrong, or the address is not that of a store: repeating it changes nothing. */
+/** The request is invalid, or the address is not a Kvorum endpoint. Retrying will not help. */
 export class InvalidRequestError extends KvorumError {
   override name = 'InvalidRequestError';
 }
 
-/** A value that the codec cannot write, or a stored one that it cannot read. */
+/** The codec could not encode a value or decode a stored one. */
 export class InvalidValueError extends KvorumError {
   override name = 'InvalidValueError';
   /** The key, relative to its collection, if a stored value could not be decoded. */
@@ -65,32 +74,35 @@ export class InvalidValueError extends KvorumError {
   }
 }
 
-/** The store cannot do it now, and certainly nothing was applied, now or later. */
+/**
+ * The cluster is unreachable, overloaded or temporarily unable to serve the request. The request was not and
+ * will not be applied, so it is safe to retry.
+ */
 export class UnavailableError extends KvorumError {
   override name = 'UnavailableError';
 }
 
-/** The write may or may not have been applied, or may still be: read the key. */
+/** The write may have been applied, or may still be applied later. Read the key before retrying. */
 export class UnknownOutcomeError extends KvorumError {
   override name = 'UnknownOutcomeError';
 }
 
-/** The store's release or settings do not allow this call. */
+/** The cluster's version or configuration does not support this call. */
 export class UnsupportedError extends KvorumError {
   override name = 'UnsupportedError';
 }
 
-/** The number would have left its bounds: nothing was added. */
+/** An increment would have violated `min` or `max`. The counter is unchanged. */
 export class OutOfBoundsError extends KvorumError {
   override name = 'OutOfBoundsError';
 }
 
-/** Another has had the lock for as long as was waited. */
+/** Timed out waiting for a lock that another client holds. */
 export class LockTakenError extends KvorumError {
   override name = 'LockTakenError';
 }
 
-/** The lock is not held any more, so another may have it. */
+/** A lock or job claim was lost or could not be renewed in time. Another client may hold it now. */
 export class LockLostError extends KvorumError {
   override name = 'LockLostError';
 }

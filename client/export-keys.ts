@@ -6,7 +6,7 @@ import type { ExportRow } from './export-format.js';
 import { ask, storeOf, targetOf } from './json-call.js';
 import type { CallOptions } from './transport.js';
 
-/** `timeoutMs` applies to each request. */
+/** Options for {@link exportKeys}. `timeoutMs` applies to each request. */
 export interface ExportOptions extends CallOptions {
   /** Exports only the keys with this prefix. */
   prefix?: string | undefined;
@@ -21,12 +21,17 @@ interface ExportPage {
 }
 
 /**
- * Yields an export file in chunks of text. It holds one page of about 1 MiB of values at a time, and continues
- * at another endpoint if a worker fails. Rows contain the full key, including the collection's prefix.
+ * Exports keys with their values and expiry times as NDJSON. Holds one page of about 1 MiB of values at a
+ * time, and continues at another endpoint if a worker fails. Rows contain the full key, including the
+ * collection's prefix.
  *
  * An export is not a snapshot: each row is the state of its key at some time during the export.
  *
- * @throws {@link KvorumError} if a page cannot be read. The output then has no trailer, so an import rejects it.
+ * @param collection - The collection to export.
+ * @param options - Filters, abort signal and timeout per request. By default all keys are exported.
+ * @returns An async iterator over the file's contents, in chunks of text.
+ * @throws {@link KvorumError} if a page cannot be read. The output then has no trailer, so an import rejects
+ *   it.
  * @example
  * await pipeline(exportKeys(kv, { prefix: 'users/' }), createWriteStream('users.ndjson'));
  */

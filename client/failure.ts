@@ -1,4 +1,4 @@
-/** Which error a call ends with. */
+/** Converts the final outcome of a failed call to the matching error class. */
 import {
   AccessError,
   ConflictError,

@@ -1,7 +1,4 @@
-/**
- * What the client needs of `fetch`: any runtime's own will do, and so will that of the `undici` package with
- * an agent for client certificates.
- */
+/** The subset of the Fetch API that the client requires. */
 
 export interface FetchInit {
   method: string;
@@ -19,7 +16,11 @@ export interface FetchReply {
   arrayBuffer(): Promise<ArrayBuffer>;
 }
 
+/**
+ * A `fetch` implementation for {@link ConnectOptions.fetch}. The global `fetch` of any runtime is compatible,
+ * as is the `undici` package's, for example with an agent for client certificates.
+ */
 export type Fetch = (url: string, init: FetchInit) => Promise<FetchReply>;
 
-/** Looked up at each call, so that one that is put in its place later counts. */
+/** Looks up the global `fetch` on each call, so that a later replacement takes effect. */
 export const runtimeFetch: Fetch = (url, init) => fetch(url, init as RequestInit);

@@ -1,4 +1,4 @@
-/** `history` and `undo`: what a key had before, as long as the store remembers it. */
+/** `history` and `undo`: access to the earlier versions of a key that have not been compacted yet. */
 import { bytesOfBase64 } from './base64.js';
 import type { Collection, ExpiryOptions, Receipt } from './collection.js';
 import { ConflictError, InvalidRequestError } from './errors.js';
@@ -7,25 +7,28 @@ import type { Row } from './json-call.js';
 import type { StoreCollection } from './store-collection.js';
 import type { CallOptions } from './transport.js';
 
+/** One version in a key's history, as listed by {@link history}. */
 export interface PastVersion {
   version: string;
-  /** This is when the key was deleted, or ended. */
+  /** Whether this version is a deletion or an expiry. */
   deleted: boolean;
   /** Present if this version created the key. */
   created?: true;
-  /** Of the value. */
+  /** Size of the value in bytes, or 0 for a deletion. */
   bytes: number;
 }
 
+/** Options for {@link undo}. */
 export interface UndoOptions extends CallOptions, ExpiryOptions {
-  /** Back to this version: the one before the newest unless said otherwise. */
+  /** The version to restore. Defaults to the one before the latest. */
   to?: string | undefined;
   /** Undoes the change only if this is still the latest version. */
   ifMatch?: string | undefined;
 }
 
+/** The result of {@link undo}. `version` is the key's version afterwards. */
 export interface Undone extends Receipt {
-  /** What the key has again: undefined if it is absent again. */
+  /** The earlier version whose value was restored, or undefined if the key is now absent. */
   restored: string | undefined;
 }
 
@@ -41,9 +44,16 @@ interface PastRow extends Row {
 }
 
 /**
- * The versions that a key had, the newest first.
+ * Lists the retained versions of a key, latest first. To read one, pass its `version` to {@link
+ * Collection.get}.
  *
- *     for await (const { version, bytes } of history(kv, 'greeting')) console.log(version, bytes);
+ * @param collection - The collection that contains the key.
+ * @param key - The key, which does not have to exist now.
+ * @param limits - Abort signal and timeout. `timeoutMs` applies to each page.
+ * @returns An async iterator over the versions. It is empty if all changes have been compacted.
+ * @throws {@link KvorumError} during iteration if a page cannot be read.
+ * @example
+ * for await (const { version, bytes } of history(kv, 'greeting')) console.log(version, bytes);
  */
 export async function* history(
   collection: Collection<unknown>,
@@ -59,12 +69,17 @@ export async function* history(
 /**
  * Reverts the latest change of a key, which can be a deletion. A second call reverts the first.
  *
- * Unless `options` specifies an expiry, a permanent version is restored as permanent, and an expiring one keeps
- * the key's current TTL or owner. If the key no longer has one, `ttl` or `with` is required: an expired session
- * or lock must not return as a permanent key.
+ * Unless `options` specifies an expiry, a permanent version is restored as permanent, and an expiring one
+ * keeps the key's current TTL or owner. If the key no longer has one, `ttl` or `with` is required: an expired
+ * session or lock must not return as a permanent key.
  *
- * @throws `ConflictError` if another client changes the key concurrently.
- * @throws `InvalidRequestError` with the code `history-gone` or `expiry-required`.
+ * @param collection - The collection that contains the key.
+ * @param key - The key to revert.
+ * @param options - The version to restore (`to`), a condition, and a new `ttl` in seconds or owner.
+ * @returns The key's new version and the version that was restored.
+ * @throws {@link ConflictError} if the key is modified concurrently or does not match `ifMatch`.
+ * @throws {@link InvalidRequestError} with the code `history-gone` if the earlier version is not available,
+ *   or `expiry-required` if `ttl` or `with` is required.
  * @example
  * await undo(kv, 'greeting');
  * await undo(kv, 'session/9', { ttl: 1800 });
@@ -133,7 +148,7 @@ async function firstOf(
   const rows: PastRow[] = [];
   for await (const row of rowsOf(store, key, parameters, limits)) {
     rows.push(row);
-    // What the key had before it was absent does not matter.
+    // Versions from before the key was created are not needed.
     if (row.created === true || rows.length === Number(parameters.limit)) break;
   }
   return rows;

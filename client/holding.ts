@@ -2,24 +2,25 @@
  * Computes how long a lock or a job claim is certainly held, and when to renew it.
  */
 
-/** What a machine shows. The steady clock may stand still while it sleeps, and the wall clock may be set. */
+/** Readings of the monotonic and wall clocks. The former can stop during suspend, and the latter can jump. */
 export interface Clocks {
   steadyMs: number;
   wallMs: number;
 }
 
+/** Keepalive timing of a held lock or claim. */
 export interface Holding {
   ttlMs: number;
-  /** When the request was sent that its time counts from at the latest. */
+  /** Earliest time at which the current TTL can have started: when its request was sent. */
   since: Clocks;
-  /** By the steady clock. */
+  /** Time of the next renewal, on the monotonic clock. */
   renewAtMs: number;
 }
 
 const renewalsPerTtl = 3;
-/** The rest is for clocks that do not run alike, and for timers that come late. */
+/** Fraction of the TTL that is relied on. The remainder is a margin for clock drift and late timers. */
 const heldPart = 0.9;
-/** After a renewal that failed. */
+/** Maximum delay before retrying a failed renewal. */
 const againMs = 250;
 const looksPerTtl = 10;
 const lookMsMax = 1_000;
@@ -37,18 +38,21 @@ export function afterFailure(holding: Holding, { steadyMs }: Clocks): Holding {
   return { ...holding, renewAtMs: steadyMs + Math.min(againMs, holding.ttlMs / renewalsPerTtl) };
 }
 
-/** 0: another may have it. */
+/** Returns how long the lock is still certainly held, by the more pessimistic clock. At 0 it may be lost. */
 export function leftMs({ ttlMs, since }: Holding, now: Clocks): number {
   const passedMs = Math.max(now.steadyMs - since.steadyMs, now.wallMs - since.wallMs);
   return Math.max(0, heldPart * ttlMs - passedMs);
 }
 
-/** So often it has to be looked how much is left: no timer notices that the machine has slept. */
+/**
+ * Returns the interval for checking the remaining time. Polling is needed because timers do not detect a
+ * suspend.
+ */
 export function lookEveryMs(ttlMs: number): number {
   return Math.min(lookMsMax, ttlMs / looksPerTtl);
 }
 
-/** 0: another may have it. */
+/** Returns the delay until the next check, or 0 if the lock may be lost. */
 export function untilLookMs(holding: Holding, now: Clocks): number {
   return Math.min(lookEveryMs(holding.ttlMs), leftMs(holding, now));
 }

@@ -8,7 +8,7 @@ import { askToWrite, storeOf, targetOf } from './json-call.js';
 import type { StoreCollection } from './store-collection.js';
 import type { CallOptions } from './transport.js';
 
-/** `timeoutMs` applies to each request. */
+/** Options for {@link importKeys}. `timeoutMs` applies to each request. */
 export interface ImportOptions extends CallOptions {
   /** Accepts a file without a trailer. @defaultValue false */
   partial?: boolean | undefined;
@@ -60,8 +60,13 @@ const strictFields = ['with', 'expiresAt', 'notBefore', 'ifAbsent', 'ifMatch', '
  * An import is not atomic: rows before an invalid line may already be stored. To store nothing of an invalid
  * file, call {@link verifyExport} first.
  *
+ * @param collection - The target collection. Every key in the file must start with its prefix.
+ * @param source - The contents of a file written by {@link exportKeys}.
+ * @param options - Handling of existing keys, dry run, abort signal and timeout. By default every row is
+ *   written.
  * @returns The number of rows by outcome.
- * @throws {@link InvalidRequestError} with the code `invalid-export` if the file is invalid and nothing was stored.
+ * @throws {@link InvalidRequestError} with the code `invalid-export` if the file is invalid and nothing was
+ *   stored.
  * @throws {@link UnknownOutcomeError} if the import failed after storing rows. The message states which.
  * @example
  * const { rows, expired } = await importKeys(kv, createReadStream('users.ndjson'));

@@ -1,4 +1,4 @@
-/** `@kvorum/client`: what programs import. */
+/** Public API of `@kvorum/client`. */
 export { batch } from './batch.js';
 export type { BatchOperation, BatchResult } from './batch.js';
 export { bytes, json, text } from './codecs.js';

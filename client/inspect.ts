@@ -3,18 +3,20 @@ import type { Collection, Entry } from './collection.js';
 import { ask, storeOf, targetOf } from './json-call.js';
 import type { CallOptions } from './transport.js';
 
+/** Options for {@link inspect}. */
 export interface InspectOptions extends CallOptions {
   /** Reads this earlier version instead of the current one. Earlier versions have no `expiresIn`. */
   version?: string | undefined;
 }
 
+/** An entry with its content type and remaining TTL, as returned by {@link inspect}. */
 export interface InspectedEntry<Value> extends Entry<Value> {
   contentType: string;
   /** The remaining TTL in seconds; undefined if the key does not expire. */
   expiresIn: number | undefined;
 }
 
-/** The replicas of a key. */
+/** The partition and replicas of a key, as returned by {@link explain}. */
 export interface Placement {
   partition: number;
   /** The ID of the worker that is the primary. */
@@ -24,6 +26,7 @@ export interface Placement {
   safe: boolean;
 }
 
+/** The authenticated identity of a client and its permissions, as returned by {@link whoami}. */
 export interface Identity {
   subject: string;
   /** Each rule allows its verbs on its keys. A key that ends with `*` is a prefix. */
@@ -33,7 +36,12 @@ export interface Identity {
 /**
  * Reads a key together with its content type and remaining TTL. The read is linearizable.
  *
+ * @param collection - The collection that contains the key.
+ * @param key - The key to read.
+ * @param options - An earlier `version` to read, abort signal and timeout.
  * @returns The entry, or undefined if the key does not exist.
+ * @throws {@link InvalidValueError} if the codec cannot decode the value.
+ * @throws {@link InvalidRequestError} with the code `history-gone` if `version` has been compacted.
  * @example
  * console.log((await inspect(kv, 'session/9'))?.expiresIn);
  */
@@ -52,7 +60,17 @@ export async function inspect<Value>(
   return { key, value: await store.decoded(reply.body, key), version, contentType, expiresIn };
 }
 
-/** Returns the partition and the replicas of a key, which does not have to exist. */
+/**
+ * Looks up the partition and replicas of a key.
+ *
+ * @param collection - The collection that contains the key.
+ * @param key - The key, which does not have to exist.
+ * @param limits - Abort signal and timeout.
+ * @returns The key's partition, its primary, and the reachability of its voters.
+ * @throws {@link KvorumError} if the request fails.
+ * @example
+ * const { partition, primary } = await explain(kv, 'greeting');
+ */
 export function explain(
   collection: Collection<unknown>,
   key: string,
@@ -64,9 +82,14 @@ export function explain(
 }
 
 /**
- * Returns the identity and the permissions of the client's token.
+ * Returns the identity and permissions of the client's token.
  *
+ * @param collection - Any collection of the client.
+ * @param limits - Abort signal and timeout.
+ * @returns The authenticated subject and the access rules that apply to it.
  * @throws {@link AccessError} if the cluster requires a token and does not accept this one.
+ * @example
+ * const { subject, rules } = await whoami(kv);
  */
 export function whoami(collection: Collection<unknown>, limits: CallOptions = {}): Promise<Identity> {
   return ask(storeOf(collection), { ...limits, method: 'GET', target: '/v1/whoami', field: 'subject' });

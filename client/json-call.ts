@@ -1,4 +1,4 @@
-/** Requests for many keys, whose answers are JSON, and the one form that values have there. */
+/** Helpers for requests with JSON responses, and for the JSON representation of values. */
 import { base64Of, bytesOfBase64 } from './base64.js';
 import type { Collection, WriteOptions } from './collection.js';
 import { InvalidRequestError } from './errors.js';
@@ -6,7 +6,7 @@ import type { Reply } from './reply.js';
 import type { StoreCollection } from './store-collection.js';
 import type { Call } from './transport.js';
 
-/** Text as `value`, all else as `base64`. */
+/** An entry in JSON. Text is stored in `value`, and binary data in `base64`. */
 export interface Row {
   key: string;
   value?: string;
@@ -16,22 +16,22 @@ export interface Row {
 }
 
 export interface JsonCall extends Omit<Call, 'body' | 'headers' | 'read'> {
-  /** Sent as JSON. */
+  /** Request body, sent as JSON. */
   content?: object;
-  /** Instead of that: an object in each line. */
+  /** Request body in NDJSON, sent instead of `content`. */
   lines?: string;
-  /** What every answer of success has. */
+  /** Name of a field that every successful response contains. */
   field: string;
 }
 
-/** Of an operation of a batch that could not be performed. */
+/** The result of a batch operation that could not be executed. */
 interface FailedResult {
   status: number;
   code?: string;
   detail?: string;
 }
 
-/** What the functions beside the class need of a collection. */
+/** Returns the implementation behind a collection. Throws if it was not created by `connect`. */
 export function storeOf<Value>(collection: Collection<Value>): StoreCollection<Value> {
   if ('transport' in collection) return collection as StoreCollection<Value>;
   throw new InvalidRequestError('This is no collection that connect() gave', notSent);
@@ -39,7 +39,7 @@ export function storeOf<Value>(collection: Collection<Value>): StoreCollection<V
 
 const notSent = { code: 'malformed-request', applied: 'nothing' } as const;
 
-/** A path with its parameters. */
+/** Builds a request target from a path and query parameters, omitting undefined ones. */
 export function targetOf(path: string, parameters: Record<string, string | undefined>): string {
   try {
     const given = Object.entries(parameters).flatMap(([name, text]) =>
@@ -51,7 +51,7 @@ export function targetOf(path: string, parameters: Record<string, string | undef
   }
 }
 
-/** Throws a `KvorumError` where there is no success. */
+/** Sends a request and returns the parsed JSON response. Throws a `KvorumError` on failure. */
 export async function ask<Answer>(
   { transport }: StoreCollection<unknown>,
   { content, lines, field, ...call }: JsonCall,
@@ -60,7 +60,7 @@ export async function ask<Answer>(
   const read = (reply: Reply): Reply => {
     answer = objectIn(reply.body);
     if (reply.status === 200) return answer[field] === undefined ? reply : { ...reply, code: 'done' };
-    // Some operations of a batch were performed: whatever is said of the others is not true of all.
+    // Other operations in the batch may have succeeded, so the overall outcome is unknown.
     const { results } = answer as { results?: FailedResult[] };
     const failed = results?.find(({ status }) => status === reply.status);
     if (failed === undefined) return reply;
@@ -74,8 +74,8 @@ export async function ask<Answer>(
 }
 
 /**
- * The same for writes of several keys: a session has seen what `versionsIn` finds in the answer, and asks the
- * primary for the others, or for all if the call fails.
+ * Like {@link ask}, for multi-key writes. Records the versions that `versionsIn` extracts in the session.
+ * Keys without a version, or all keys if the call fails, are next read from the primary.
  */
 export async function askToWrite<Answer>(
   store: StoreCollection<unknown>,
@@ -103,7 +103,7 @@ function objectIn(body: Uint8Array): Record<string, unknown> {
   }
 }
 
-/** What a row of JSON says of a value, beside its key. */
+/** Encodes a value as the `value` or `base64` and `type` fields of a JSON row. */
 export async function rowOf<Value>(
   store: StoreCollection<Value>,
   value: Value,

@@ -1,6 +1,6 @@
 /**
- * Keeps what ends by itself, a lock or the claim of a job, while work goes on that needs it: renewed in time,
- * and counted as lost before another can have it.
+ * Keepalive for locks and job claims. Renews the TTL while a callback runs, and aborts its signal before the
+ * TTL can expire.
  */
 import type { Collection } from './collection.js';
 import { ConflictError, LockLostError } from './errors.js';
@@ -12,17 +12,17 @@ import { pause } from './time-limit.js';
 
 export interface Held {
   token: string;
-  /** When the request was sent that its time counts from at the latest. */
+  /** Earliest time at which the TTL can have started: when its request was sent. */
   since: Clocks;
 }
 
 interface Kept extends Held {
   locks: Collection<unknown>;
   key: string;
-  /** For people: what was lost. */
+  /** Description of the lock or claim, for error messages. */
   what: string;
   ttlMs: number;
-  /** Ends the work by its reason. */
+  /** Aborts the work with this signal's reason. */
   signal: AbortSignal | undefined;
 }
 
@@ -37,7 +37,10 @@ export function clocksNow(): Clocks {
   return { steadyMs: performance.now(), wallMs: Date.now() };
 }
 
-/** `giveBack`: at the end, whatever came of the work, if it is still held for so long. */
+/**
+ * Runs `work` while renewing the TTL. Afterwards, even on failure, calls `giveBack` with the remaining
+ * milliseconds if the lock is still held.
+ */
 export async function whileHeld<Result>(
   kept: Kept,
   work: (lock: Lock) => Result | Promise<Result>,
@@ -111,14 +114,14 @@ async function keep(state: Keeping, giveBack: (leftMs: number) => Promise<unknow
       state.holding = afterFailure(state.holding, clocksNow());
     }
   }
-  // The work may go on for a while after it was told to end.
+  // The work may keep running for a while after its signal was aborted.
   if (!isDone.aborted) await new Promise((resolve) => isDone.addEventListener('abort', resolve));
   clearTimeout(timer);
-  // Where the store is out of reach, it ends by itself.
+  // If the release fails, the TTL expires the key.
   if (left() > 0) await giveBack(left()).catch(() => undefined);
 }
 
-/** False once the work is done. */
+/** Waits for `ms` and returns true, or returns false as soon as the work is done. */
 function lasts(ms: number, isDone: AbortSignal): Promise<boolean> {
   return pause(ms, isDone).then(
     () => true,

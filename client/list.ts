@@ -1,39 +1,49 @@
-/** `list`, `listKeys` and `count`: what a collection holds, a page after the other. */
+/** `list`, `listKeys` and `count`: paginated listing and counting of a collection's keys. */
 import type { Collection, Entry } from './collection.js';
 import { InvalidValueError } from './errors.js';
 import { ask, storeOf, targetOf, valueIn } from './json-call.js';
 import type { Row } from './json-call.js';
 import type { CallOptions } from './transport.js';
 
-/** The limits of time are those of each page. */
+/** Options shared by the listing functions. `timeoutMs` applies to each page. */
 interface RangeOptions extends CallOptions {
-  /** Only keys that begin so. They are told whole. */
+  /** Lists only keys with this prefix. The returned keys include it. */
   prefix?: string | undefined;
-  /** From the last to the first. */
+  /** Lists in descending order. @defaultValue false */
   reverse?: boolean | undefined;
   /** Starts after this key, to resume an earlier listing. */
   after?: string | undefined;
-  /** Maximum number of keys per request, from 1 to 1000. All pages are fetched as the iteration proceeds. */
+  /**
+   * Maximum number of keys per request, from 1 to 1000. All pages are fetched as the iteration proceeds.
+   *
+   * @defaultValue 1000
+   */
   pageSize?: number | undefined;
 }
 
+/** Options for {@link list}. */
 export interface ListOptions extends RangeOptions {
   /** Receives the error for each value that the codec rejects, and skips the key. By default it is thrown. */
   onInvalid?: ((error: InvalidValueError) => void) | undefined;
 }
 
+/** Options for {@link listKeys}. */
 export interface ListKeysOptions extends RangeOptions {
-  /** Keys that have this behind the prefix are told as one, as `/` makes folders. */
+  /**
+   * Groups keys that contain this string after `prefix` into one common prefix. Use `/` to list like a
+   * directory.
+   */
   delimiter?: string | undefined;
 }
 
+/** A key or common prefix, as listed by {@link listKeys}. */
 export interface ListedKey {
   key: string;
-  /** Undefined if keys begin so, a level down. */
+  /** The key's version, or undefined if `key` is a common prefix produced by `delimiter`. */
   version: string | undefined;
 }
 
-/** `prefix`: instead of the key, where keys begin so. */
+/** A row of a listing response. For a common prefix, `prefix` is set instead of `key`. */
 export type ListedRow = Row & { prefix?: string };
 
 interface Page {
@@ -42,10 +52,16 @@ interface Page {
 }
 
 /**
- * All values, in the order of their keys' bytes. Each is told as it was at some moment of the listing: a key
- * that is there throughout is told exactly once.
+ * Lists entries in byte order of their keys, fetching pages on demand. The listing is not a snapshot: each
+ * entry reflects some moment during the listing, and a key that exists throughout appears exactly once.
  *
- *     for await (const { key, value } of list(users)) console.log(key, value.name);
+ * @param collection - The collection to list.
+ * @param options - Prefix, order, page size (default 1,000), abort signal and timeout per page.
+ * @returns An async iterator over the entries.
+ * @throws {@link InvalidValueError} during iteration if a value cannot be decoded and `onInvalid` is not set.
+ * @throws {@link KvorumError} during iteration if a page cannot be read.
+ * @example
+ * for await (const { key, value } of list(kv, { prefix: 'users/' })) console.log(key, value);
  */
 export async function* list<Value>(
   collection: Collection<Value>,
@@ -66,7 +82,16 @@ export async function* list<Value>(
   }
 }
 
-/** The same without their values. */
+/**
+ * Lists keys in byte order without fetching their values. Consistency is the same as for {@link list}.
+ *
+ * @param collection - The collection to list.
+ * @param options - Prefix, delimiter, order, page size (default 1,000), abort signal and timeout per page.
+ * @returns An async iterator over the keys and, with `delimiter`, the common prefixes.
+ * @throws {@link KvorumError} during iteration if a page cannot be read.
+ * @example
+ * for await (const { key } of listKeys(kv, { prefix: 'users/', delimiter: '/' })) console.log(key);
+ */
 export async function* listKeys(
   collection: Collection<unknown>,
   options: ListKeysOptions = {},
@@ -77,7 +102,16 @@ export async function* listKeys(
   }
 }
 
-/** How many keys there are. */
+/**
+ * Counts keys on the server, without transferring them.
+ *
+ * @param collection - The collection that contains the keys.
+ * @param options - Prefix, abort signal and timeout. By default the entire collection is counted.
+ * @returns The number of keys.
+ * @throws {@link KvorumError} if the request fails.
+ * @example
+ * const users = await count(kv, { prefix: 'users/' });
+ */
 export async function count(
   collection: Collection<unknown>,
   { prefix = '', signal, timeoutMs }: CallOptions & Pick<RangeOptions, 'prefix'> = {},
@@ -88,7 +122,7 @@ export async function count(
   return (await ask<{ count: number }>(store, call)).count;
 }
 
-/** As the store tells them, with whole keys. */
+/** Yields the raw rows of a listing, whose keys include the collection's prefix. */
 export async function* rowsOf(
   collection: Collection<unknown>,
   {

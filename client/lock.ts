@@ -1,8 +1,4 @@
-/**
- * `withLock`: work that only one does at a time. The lock is a key with a time to live, which is renewed
- * while the work goes on. A machine may sleep while it believes that it holds a lock: where that would do
- * harm, `token` goes with what is written, and whoever takes it refuses an older one.
- */
+/** `withLock`: a distributed lock, implemented as a key whose TTL is renewed while the work runs. */
 import { acquire } from './acquire.js';
 import { text } from './codecs.js';
 import type { Collection } from './collection.js';
@@ -19,40 +15,69 @@ import type { Held } from './keeping.js';
 import { pause } from './time-limit.js';
 import { nextChanges } from './watch.js';
 
+/** Options for {@link withLock}. */
 export interface LockOptions {
-  /** Seconds after which others get the lock if its holder has died: 15 unless said otherwise. */
+  /**
+   * TTL of the lock in seconds: how long it stays held after its holder dies.
+   *
+   * @defaultValue 15
+   */
   ttl?: number | undefined;
-  /** How long to wait while another has it: as long as other calls last unless said otherwise. */
+  /**
+   * Maximum time to wait for the lock, in milliseconds. Defaults to the client's timeout. May be `Infinity`.
+   */
   waitMs?: number | undefined;
-  /** Ends the waiting, and then the work, by its reason. */
+  /** Cancels waiting for the lock. Once it is acquired, aborts {@link Lock.signal} with the same reason. */
   signal?: AbortSignal | undefined;
-  /** What others read in the key, such as who has it. */
+  /** Value stored in the lock's key, for example to identify the holder. Defaults to an empty string. */
   holder?: string | undefined;
 }
 
+/** A held lock, as passed to the callback of {@link withLock}. */
 export interface Lock {
   /**
    * Aborts before another client can acquire the lock. Reading this property checks the clock, so synchronous
    * work can call `lock.signal.throwIfAborted()` between its steps.
    */
   readonly signal: AbortSignal;
-  /** The version of the key: each holder's is greater than that of the one before. */
+  /**
+   * Fencing token: the version of the lock's key, which increases with each holder. It has the form
+   * `epoch-seq`, so compare the two numbers in that order rather than the strings.
+   */
   readonly token: string;
-  /** Returns the milliseconds until `signal` aborts, unless a renewal succeeds first. */
+  /**
+   * Reports how long the lock is still certainly held.
+   *
+   * @returns The milliseconds until `signal` aborts, unless a renewal succeeds first.
+   * @example
+   * if (lock.remainingMs() > 1000) await step();
+   */
   readonly remainingMs: () => number;
 }
 
 const ttlUsual = 15;
-/** After a question that failed. */
+/** Delay after a failed poll. */
 const againMs = 250;
-/** A question for changes. */
+/** Maximum duration of one long poll. */
 const waitSecondsMax = 20;
 
 /**
- * Resolves to what `work` does. Throws a `LockTakenError` if another has the lock for too long, and a
- * `LockLostError` if it was lost before the work was done.
+ * Acquires a distributed lock, runs `work`, and releases the lock. The TTL is renewed while `work` runs.
  *
- *     await withLock(kv, 'jobs/nightly', async (lock) => report(lock.signal, lock.token), { ttl: 15 });
+ * A paused process can lose the lock without noticing. To protect an external resource, send {@link
+ * Lock.token} with each write and have the resource reject older tokens.
+ *
+ * @param collection - The collection that contains the lock's key.
+ * @param key - The lock's key.
+ * @param work - Runs while the lock is held. It should stop when {@link Lock.signal} aborts.
+ * @param options - `ttl` in seconds (default 15), `waitMs` (default: the client's timeout), holder and abort
+ *   signal.
+ * @returns The result of `work`.
+ * @throws {@link LockTakenError} if another client still holds the lock after `waitMs`.
+ * @throws {@link LockLostError} if the lock was lost before `work` finished.
+ * @throws Any error that `work` throws.
+ * @example
+ * await withLock(kv, 'jobs/nightly', (lock) => report(lock.signal, lock.token), { ttl: 15 });
  */
 export async function withLock<Result>(
   collection: Collection<unknown>,
@@ -95,14 +120,14 @@ async function take(locks: Collection<string>, key: string, options: LockOptions
   }
 }
 
-/** The lock may be had later. */
+/** Returns whether an acquisition error is transient. */
 function mayPass(error: unknown): boolean {
   return [ConflictError, UnavailableError, UnknownOutcomeError].some((kind) => error instanceof kind);
 }
 
 /**
- * Resolves once the key was deleted or there is no time left. The first answer is only the place from where
- * to look: the lock may have been given back before that, so it is tried once more.
+ * Waits until the lock's key changes or a poll times out, and returns the next cursor. Without a cursor, it
+ * only fetches one and returns, because the lock may have been released before that position.
  */
 async function gone(
   locks: Collection<string>,

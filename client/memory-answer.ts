@@ -1,4 +1,4 @@
-/** Answers of the store in memory, and what several of its calls decide alike. */
+/** Response builders and validation shared by the handlers of the in-memory store. */
 import { base64Of } from './base64.js';
 import type { MemoryRow } from './memory-table.js';
 
@@ -20,7 +20,7 @@ export function bytesOf(body: string | Uint8Array): Uint8Array<ArrayBuffer> {
   return typeof body === 'string' ? new TextEncoder().encode(body) : new Uint8Array(body);
 }
 
-/** `version`: also as the tag. */
+/** Builds a 200 JSON response, with `version` as its ETag if given. */
 export function answerOf(content: object, version = ''): MemoryAnswer {
   const headers: Record<string, string> = version === '' ? {} : { etag: `"${version}"` };
   return { status: 200, headers, body: bytesOf(JSON.stringify(content)) };
@@ -35,14 +35,14 @@ export function problem(
   return { status, headers, body: bytesOf(JSON.stringify({ code, detail, status, applied: 'nothing' })) };
 }
 
-/** Undefined if it is a key. */
+/** Returns the error response for an invalid key, or undefined if the key is valid. */
 export function keyProblem(key: string): MemoryAnswer | undefined {
   const bytes = new TextEncoder().encode(key).length;
   if (bytes > 0 && bytes <= keyBytesMax && !key.includes('\0')) return undefined;
   return problem(400, 'malformed-key', `A key has 1 to ${keyBytesMax} bytes and none that is zero.`);
 }
 
-/** The sum, or why there is none. */
+/** Returns the result of an increment, or an error response. */
 export function numberIn(row: MemoryRow | undefined, { by, min, max }: Addition): number | MemoryAnswer {
   const text = row === undefined ? '0' : new TextDecoder().decode(row.value);
   const number = /^-?\d{1,16}(?:\r?\n)?$/.test(text) ? Number(text) + by : NaN;
@@ -59,7 +59,7 @@ export function valueAnswer({ value, contentType, version }: MemoryRow): MemoryA
   return { status: 200, headers: { etag: `"${version}"`, 'content-type': contentType }, body: value };
 }
 
-/** A row as JSON, beside its key. */
+/** Returns the JSON fields of a row, except its key. */
 export function shown({ value, contentType, version }: MemoryRow): object {
   const type = contentType === '' ? {} : { type: contentType };
   try {

@@ -1,4 +1,4 @@
-/** What the store in memory still knows of earlier versions. */
+/** Version history operations of the in-memory store. */
 import { answerOf, problem, shown, valueAnswer } from './memory-answer.js';
 import type { MemoryAnswer } from './memory-answer.js';
 import type { MemoryTable } from './memory-table.js';

@@ -1,4 +1,4 @@
-/** The calls for many keys of the store in memory, by their paths. */
+/** Multi-key operations of the in-memory store, by request path. */
 import { bytesOfBase64 } from './base64.js';
 import type { FetchInit } from './fetch.js';
 import { answerOf, bytesOf, keyProblem, numberIn, problem, shown } from './memory-answer.js';

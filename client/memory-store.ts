@@ -1,4 +1,7 @@
-/** What a store answers, from memory: to requests for one key here, and to those for many beside. */
+/**
+ * In-memory implementation of the HTTP API. Handles single-key requests, and delegates the others to
+ * `memory-many-keys.ts`.
+ */
 import type { FetchInit, FetchReply } from './fetch.js';
 import { pastValue } from './memory-history.js';
 import { manyKeys } from './memory-many-keys.js';
@@ -12,14 +15,25 @@ import type { MemoryWrite } from './memory-write.js';
 const valueBytesMax = 2 ** 20;
 const answersMax = 10_000;
 
+/**
+ * In-memory fake of a cluster, for tests. Use it instead of {@link memoryStore} to share data between several
+ * clients or to inject network failures.
+ */
 export class MemoryStore {
   private readonly table = new MemoryTable();
-  /** Answers by the name of the write. */
+  /** Idempotency records: responses by idempotency key. */
   private readonly answers = new Map<string, MemoryAnswer>();
 
   /**
-   * Takes the place of the network: `connect('http://memory', { fetch: store.fetch })`. Wrapped in a function
-   * that fails at times, it shows what a program makes of failures.
+   * A `fetch` replacement that serves requests from memory. Wrap it in a function that sometimes fails to
+   * test an application's error handling.
+   *
+   * @param address - The request URL. Its host is ignored.
+   * @param init - The request's method, headers and body.
+   * @returns The response. API errors are returned as error responses, not thrown.
+   * @example
+   * const store = new MemoryStore();
+   * const kv = connect('http://memory', { fetch: store.fetch });
    */
   readonly fetch = async (address: string, init: FetchInit): Promise<FetchReply> => {
     const url = new URL(address);

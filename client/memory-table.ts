@@ -1,11 +1,11 @@
-/** What the store in memory holds: rows in order, those that end, and all changes for whoever watches. */
+/** Storage of the in-memory store: rows, their expiry, and a change log for watches and history. */
 import { deadLetterSegment } from './queue-keys.js';
 
 export interface MemoryRow {
   value: Uint8Array<ArrayBuffer>;
   contentType: string;
   version: string;
-  /** By `performance.now()`. */
+  /** Expiry time on the `performance.now()` clock, or Infinity if the key has no TTL. */
   endsAt: number;
   /** When the claim or delay of a job ends. */
   heldUntil?: number | undefined;
@@ -13,14 +13,14 @@ export interface MemoryRow {
   attempts?: number;
   /** The parameters of the job's current claim. Times are in seconds. */
   delivery?: { queue: string; maxAttempts: number; retryAfter: number; maxRetryAfter: number } | undefined;
-  /** The key that it ends with. */
+  /** The owner, if this is a dependent key. */
   owner?: string | undefined;
 }
 
 export interface MemoryChange {
   key: string;
   version: string;
-  /** Undefined: it was deleted. */
+  /** The new row, or undefined for a deletion. */
   row?: MemoryRow;
   expired?: true;
 }
@@ -30,12 +30,12 @@ const changesMax = 10_000;
 export class MemoryTable {
   private readonly rows = new Map<string, MemoryRow>();
   private readonly changes: MemoryChange[] = [];
-  /** Not kept any more. */
+  /** Number of changes dropped from the start of the log. */
   private forgotten = 0;
   private writes = 0;
   private readonly waiting = new Set<() => void>();
 
-  /** Of one write, or of all that a transaction writes. */
+  /** Allocates a version for one write or one transaction. */
   nextVersion(): string {
     return `1-${(this.writes += 1)}`;
   }
@@ -80,7 +80,7 @@ export class MemoryTable {
     return { key, version };
   }
 
-  /** What is tied to a key ends before it. */
+  /** Deletes the dependent keys of `owner`. Called before the owner is deleted. */
   private endTied(owner: string): void {
     for (const [key, row] of this.rows) {
       if (row.owner !== owner) continue;
@@ -89,31 +89,31 @@ export class MemoryTable {
     }
   }
 
-  /** In the order of their bytes. */
+  /** Returns the keys with `prefix`, in byte order. */
   keys(prefix: string): string[] {
     this.end();
     return [...this.rows.keys()].filter((key) => key.startsWith(prefix)).sort(compareBytes);
   }
 
-  /** The place behind the newest change. */
+  /** The log position after the latest change. */
   get position(): number {
     this.end();
     return this.forgotten + this.changes.length;
   }
 
-  /** Undefined if they are not all kept. */
+  /** Returns the changes from `position` on, or undefined if some have been dropped. */
   since(position: number): MemoryChange[] | undefined {
     this.end();
     return position < this.forgotten ? undefined : this.changes.slice(position - this.forgotten);
   }
 
-  /** Of one key, the newest first. */
+  /** Returns the retained changes of a key, latest first. */
   changesOf(key: string): MemoryChange[] {
     this.end();
     return this.changes.filter((change) => change.key === key).reverse();
   }
 
-  /** Resolves after the next change, or after so long. */
+  /** Resolves on the next change or expiry, after `withinMs`, or when `signal` aborts. */
   async changed(withinMs: number, signal: AbortSignal): Promise<void> {
     const ends = [...this.rows.values()].map(
       ({ endsAt, heldUntil = Infinity }) => Math.min(endsAt, heldUntil) - performance.now(),
@@ -132,7 +132,7 @@ export class MemoryTable {
     });
   }
 
-  /** Looked at whenever somebody asks, so that no timer keeps a program alive. */
+  /** Expires keys and claims. Runs lazily on access, so that no timer keeps the process alive. */
   private end(): void {
     const now = performance.now();
     for (const [key, row] of this.rows) {
@@ -157,7 +157,7 @@ export class MemoryTable {
   }
 }
 
-/** Text compares by units of 16 bits, which is another order beyond the first 65,536 characters. */
+/** Compares strings by UTF-8 bytes. The default UTF-16 order differs for characters above U+FFFF. */
 function compareBytes(one: string, other: string): number {
   const [a, b] = [one, other].map((key) => new TextEncoder().encode(key)) as [Uint8Array, Uint8Array];
   const at = a.findIndex((byte, index) => byte !== b[index]);

@@ -4,6 +4,7 @@ import type { InvalidValueError } from './errors.js';
 import { pause } from './time-limit.js';
 import { watch } from './watch.js';
 
+/** Options for {@link mirror}. */
 export interface MirrorOptions {
   /** Stops the updates. The mirror keeps its contents. */
   signal?: AbortSignal | undefined;
@@ -15,6 +16,7 @@ export interface MirrorOptions {
   timeoutMs?: number | undefined;
 }
 
+/** A read-only, continuously updated map of a collection's values by key, as returned by {@link mirror}. */
 export interface Mirror<Value> extends ReadonlyMap<string, Value> {
   /** The error that currently prevents updates; undefined while the mirror follows the cluster. */
   readonly failure: unknown;
@@ -34,6 +36,9 @@ class MirrorMap<Value> extends Map<string, Value> implements Mirror<Value> {
 /**
  * Loads a collection into a map and keeps it up to date. Abort `signal` to let the process exit.
  *
+ * @param collection - The collection to mirror.
+ * @param options - Abort signal, and the outage in milliseconds after which `failure` is set (default
+ *   60,000).
  * @returns The mirror, once it contains all existing keys.
  * @throws {@link KvorumError} if the first load fails. Later errors are retried and reported in `failure`.
  * @example

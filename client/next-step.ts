@@ -1,31 +1,29 @@
 /**
- * What to do after an attempt: return its answer, repeat it, or give up, and what may have been applied then.
- * Pure, so that every case can be tested without a network.
+ * Retry policy: decides whether to return, retry or fail after an attempt, and what may have been applied. It
+ * is pure, so that every case can be tested without a network.
  *
- * Every write has a name that the store remembers, so that repeating is always safe. What needs care is the
- * end: an attempt without an answer may still be on its way. Later answers settle it only if the store
- * remembers them under the name (success), or if the condition can never hold again (it names a version).
+ * Every write has an idempotency key, so retrying is always safe. Failing needs care, because an attempt
+ * without a response may still be in flight. A later response resolves that uncertainty only if it is a
+ * success, which the server records under the idempotency key, or a failed condition on a specific version,
+ * which can never hold again.
  */
 import type { Applied } from './errors.js';
 import type { Reply } from './reply.js';
 
-/** An attempt that had no whole answer. */
+/** An attempt that received no complete response. */
 export interface Failed {
   type:
-    /** `fetch` does not send such a request, and never will. */
+    /** `fetch` cannot send this request, so retrying is pointless. */
     | 'unsendable'
-    /**
-     * Its certificate is none that the runtime believes: nothing was sent, and trying again changes
-     * nothing.
-     */
+    /** The server's certificate is not trusted. Nothing was sent, and retrying is pointless. */
     | 'untrusted'
-    /** No connection came about: nothing was sent. */
+    /** No connection was established, so nothing was sent. */
     | 'refused'
-    /** The connection ended before the answer did. */
+    /** The connection closed before the response was complete. */
     | 'broken'
-    /** No answer, and none to the question whether it lives. */
+    /** There was no response, and the endpoint also failed a liveness probe. */
     | 'dead'
-    /** It lives, but did not answer within the time of an attempt. */
+    /** The attempt timed out, although the endpoint did not fail a liveness probe. */
     | 'silent';
   cause?: unknown;
 }
@@ -34,21 +32,21 @@ export type Outcome = Pick<Reply, 'type' | 'status' | 'code' | 'applied' | 'retr
 
 export interface CallState {
   isWrite: boolean;
-  /** The condition names a version: once that has passed, it never holds again. */
+  /** Whether the condition specifies a version. Once it fails, it can never hold again. */
   namesVersion: boolean;
   attempts: number;
-  /** An attempt without an answer may still be applied. */
+  /** Whether an earlier attempt may have been or may still be applied. */
   uncertain: boolean;
 }
 
 export interface Facts {
-  /** Until the call has to be over. */
+  /** Time until the call's deadline. */
   remainingMs: number;
-  /** What is left for retries, see `retry-budget.ts`. */
+  /** Remaining retry budget; see `retry-budget.ts`. */
   credit: number;
-  /** From 0 to 1, so that clients that failed together do not come back together. */
+  /** Random number from 0 to 1 for jitter, so that clients that failed together do not retry together. */
   chance: number;
-  /** Another token may come, and this call has not had one replaced yet. */
+  /** Whether the token can be refreshed and this call has not refreshed it yet. */
   mayRenewToken: boolean;
 }
 
@@ -60,14 +58,14 @@ export type Next =
   | { type: 'fail'; applied: Applied };
 
 const passingStatuses = new Set([408, 429, 502, 503, 504]);
-/** So long a store tries before it says 503. */
+/** How long a worker tries to serve a request before it returns 503. */
 const storeMsMax = 5_000;
-/** Within this a connection comes about or is refused. */
+/** Time within which a connection is expected to be established or refused. */
 const connectMs = 250;
 const firstPauseMs = 50;
 const pauseMsMax = 1_000;
 
-/** Counts the attempt that has just ended. */
+/** Returns the call state updated with the outcome of an attempt. */
 export function afterAttempt(call: CallState, outcome: Outcome): CallState {
   const settled =
     outcome.type === 'answer'
@@ -80,7 +78,7 @@ export function afterAttempt(call: CallState, outcome: Outcome): CallState {
   };
 }
 
-/** `call` counts the attempt already. */
+/** Decides the next step. `call` must already include the attempt; see {@link afterAttempt}. */
 export function nextStep(call: CallState, outcome: Outcome, facts: Facts): Next {
   if (outcome.type === 'answer') {
     const { status, code } = outcome;
@@ -95,8 +93,8 @@ export function nextStep(call: CallState, outcome: Outcome, facts: Facts): Next 
 }
 
 /**
- * Free is what cannot feed an overload: a request that was never sent, and the first repetition after a
- * worker's death, which all that waited there need at once.
+ * Plans a retry, or returns undefined to fail. Retries that cannot amplify an overload cost no budget: those
+ * of unsent requests, and the first after a worker failure, which all of its pending calls need at once.
  */
 function retry(call: CallState, outcome: Outcome, facts: Facts): Next | undefined {
   const answered = outcome.type === 'answer';
@@ -108,7 +106,7 @@ function retry(call: CallState, outcome: Outcome, facts: Facts): Next | undefine
   const cost = atOnce || outcome.type === 'refused' ? 0 : 1;
   const growing = atOnce ? 0 : Math.min(pauseMsMax, firstPauseMs * 2 ** call.attempts);
   const pauseMs = (answered ? outcome.retryAfterMs : 0) + facts.chance * growing;
-  // Cut short, the next attempt would only make unknown what is certain now.
+  // An attempt cut off by the deadline would turn a definite failure into an unknown outcome.
   const isSettled = call.isWrite && !call.uncertain && !atOnce;
   const attemptMs = !answered ? connectMs : outcome.status === 503 ? storeMsMax : 0;
   const neededMs = pauseMs + (isSettled ? attemptMs : 0);

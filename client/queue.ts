@@ -12,6 +12,7 @@ import { clocksNow } from './keeping.js';
 import type { Reply } from './reply.js';
 import type { CallOptions } from './transport.js';
 
+/** Options for {@link append}. */
 export interface AppendOptions extends CallOptions {
   /** Seconds before the job can be claimed, at most 365 days. @defaultValue 0 */
   delay?: number | undefined;
@@ -27,6 +28,7 @@ export interface RetryOptions {
   maxRetryAfter?: number | undefined;
 }
 
+/** Options for {@link claim}. */
 export interface ClaimOptions extends CallOptions, RetryOptions {
   /** Seconds until the claim expires unless it is renewed. @defaultValue 30 */
   ttl?: number | undefined;
@@ -34,11 +36,13 @@ export interface ClaimOptions extends CallOptions, RetryOptions {
   waitMs?: number | undefined;
 }
 
+/** A job returned by {@link claim}. Its `version` identifies the claim. */
 export interface ClaimedJob<Value> extends Entry<Value> {
   /** The number of this delivery, starting at 1. */
   readonly attempt: number;
 }
 
+/** Options for {@link release}. */
 export interface ReleaseOptions extends CallOptions {
   /** Seconds before the job can be claimed again, at most one day. Defaults to the exponential backoff. */
   delay?: number | undefined;
@@ -51,6 +55,7 @@ export interface ReleaseOptions extends CallOptions {
   minAttempt?: number | undefined;
 }
 
+/** The result of {@link release}. */
 export interface Released extends Receipt {
   /** Whether this was the last attempt. `key` is then the job's key in the dead-letter queue. */
   readonly deadLettered: boolean;
@@ -70,9 +75,13 @@ export const maxClaimWaitMs = 20_000;
 /**
  * Adds a job to the end of a queue.
  *
+ * @param collection - The collection that contains the queue.
  * @param queue - The queue's prefix. It must contain a `{tag}`.
+ * @param value - The job, which is encoded with the collection's codec.
+ * @param options - `delay` in seconds (default 0), abort signal and timeout.
  * @returns The generated key of the job, and its version.
  * @throws {@link InvalidRequestError} if the queue has no tag, or `delay` is out of range.
+ * @throws {@link UnknownOutcomeError} if the job may or may not have been added.
  * @example
  * await append(kv, '{mails}/', 'reminder for ada', { delay: 3600 });
  */
@@ -97,8 +106,13 @@ export async function append<Value>(
  *
  * If `signal` aborts the call, a job that was already in transit is released, and no attempt is counted.
  *
+ * @param collection - The collection that contains the queue.
+ * @param queue - The queue's prefix. It must contain a `{tag}`.
+ * @param options - `ttl` in seconds (default 30), `waitMs` (default 0), retry policy, abort signal and
+ *   timeout.
  * @returns The job, or undefined if none is available.
  * @throws {@link InvalidValueError} if the job cannot be decoded. That counts as a failed attempt.
+ * @throws {@link InvalidRequestError} if the queue has no tag, or an option is out of range.
  * @example
  * const job = await claim(kv, '{mails}/');
  * if (job) await kv.delete(job.key, { ifMatch: job.version });
@@ -122,10 +136,15 @@ export async function claim<Value>(
  * Ends a claim without completing the job. The job is retried after its backoff, or moves to the dead-letter
  * queue if this was its last attempt.
  *
+ * @param collection - The collection from which the job was claimed.
  * @param job - The key and version that {@link claim} returned.
+ * @param options - `delay` in seconds or `cancel` instead of the default backoff, abort signal and timeout.
+ * @returns The job's key and version, and whether it was dead-lettered.
  * @throws {@link ConflictError} if the claim has already ended.
+ * @throws {@link InvalidRequestError} if `delay`, `cancel` and `minAttempt` are combined.
  * @example
- * const { deadLettered } = await release(kv, job);
+ * const job = await claim(kv, '{mails}/');
+ * if (job) await release(kv, job, { delay: 60 });
  */
 export async function release(
   collection: Collection<unknown>,

@@ -1,10 +1,11 @@
-/** `renew`: more time for a key that ends by itself. */
+/** `renew`: TTL renewal for keys and job claims. */
 import type { Collection, Receipt } from './collection.js';
 import { storeOf } from './json-call.js';
 import type { CallOptions } from './transport.js';
 
+/** Options for {@link renew}. */
 export interface RenewOptions extends CallOptions {
-  /** Only if the key still has this version, which a renewal does not change. */
+  /** Renews only if the key still has this version. A renewal does not change the version. */
   ifMatch?: string | undefined;
 }
 
@@ -12,8 +13,13 @@ export interface RenewOptions extends CallOptions {
  * Extends the TTL of a key or the claim of a job, without changing its value or version. A longer remaining
  * time is never shortened.
  *
+ * @param collection - The collection that contains the key.
+ * @param key - The key to renew.
  * @param seconds - The minimum remaining time after the renewal.
- * @throws `ConflictError` if the key is absent, has neither a TTL nor a claim, or does not match `ifMatch`.
+ * @param options - Set `ifMatch` to renew only a specific version.
+ * @returns The key and its version.
+ * @throws {@link ConflictError} if the key is absent, has neither a TTL nor a claim, or does not match
+ *   `ifMatch`.
  * @example
  * await renew(kv, 'session/9', 1800);
  */

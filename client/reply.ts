@@ -1,22 +1,25 @@
-/** What came back, in the client's terms. Only what carries the marks of a store counts as one's answer. */
+/**
+ * Parses HTTP responses. A response without a Kvorum version header or error code, such as one from a proxy,
+ * gets the code `not-a-store`.
+ */
 import type { Applied } from './errors.js';
 import type { FetchReply } from './fetch.js';
 
 export interface Reply {
   type: 'answer';
   status: number;
-  /** `done`, the store's code for an error, or `not-a-store`. */
+  /** `done` for success, the server's error code, or `not-a-store`. */
   code: string;
   applied: Applied;
   retryAfterMs: number;
-  /** How long the store held a request back before it did what was asked. */
+  /** How long the server waited before executing a blocking request. */
   waitedMs: number;
   /** The remaining TTL in seconds, for a read with `expires=true` of a key that has one. */
   expiresIn?: number;
-  /** For people. */
+  /** Human-readable error description. */
   detail: string;
   requestId: string | undefined;
-  /** Of the value, or of the deletion. */
+  /** Version of the value or of the deletion. */
   version: string | undefined;
   contentType?: string | undefined;
   body: Uint8Array;

@@ -1,29 +1,29 @@
 /**
- * What a session has written or seen, by key, so that no replica answers with less. Only the last thousand
- * keys are kept; what was forgotten is read from the primary.
+ * Tracks the latest version of each key that a session has written or read, so that no replica can return an
+ * older one. Keeps 1,000 keys. After an eviction, untracked keys are read from the primary.
  */
 
 const keysMax = 1_000;
 
 interface Known {
-  /** Empty where only the primary can tell: the key was absent, or a write of it failed. */
+  /** Empty if the next read must go to the primary, because the key was absent or a write of it failed. */
   version: string;
-  /** Which note this is. */
+  /** Value of `notes` when this was recorded. */
   number: number;
 }
 
 export class SessionMemory {
   private readonly keys = new Map<string, Known>();
   private forgotten: Known | undefined;
-  /** A call that notes something tells what this was when it began. */
+  /** Logical clock that counts recorded versions. Callers pass its value at the start of a call to `note`. */
   notes = 0;
 
-  /** The version that an answer must have reached, empty where only the primary may answer. */
+  /** Returns the minimum version for a read: empty to require the primary, or undefined for no constraint. */
   versionOf(key: string): string | undefined {
     return this.known(key)?.version;
   }
 
-  /** Never goes back: answers may come in another order than they were given. */
+  /** Records a version unless a later one is known, because responses can arrive out of order. */
   note(key: string, version: string, begunAt: number): void {
     const known = this.known(key);
     if (known !== undefined && version !== '') {
@@ -48,7 +48,7 @@ export function isNewer(version: string, than: string): boolean {
   return epoch > thanEpoch || (epoch === thanEpoch && seq > thanSeq);
 }
 
-/** Of a version as it is, or in the quotes of an entity tag. */
+/** Extracts the epoch and sequence number of a version, with or without entity tag quotes. */
 function numbersIn(version: string): number[] {
   return (version.match(/\d+/g) ?? []).map(Number);
 }

@@ -1,8 +1,12 @@
 /**
- * The types of Standard Schema 1 (https://standardschema.dev), which zod, valibot, arktype and others
- * implement. They are copied, as their authors intend, so that the client needs no package.
+ * Types of Standard Schema v1 (https://standardschema.dev). They are copied, as the specification intends, so
+ * that the client has no dependencies.
  */
 
+/**
+ * A validator that implements Standard Schema v1, such as a Zod, Valibot or ArkType schema. Used by {@link
+ * json}.
+ */
 export interface StandardSchema<Input = unknown, Output = Input> {
   readonly '~standard': {
     readonly version: 1;

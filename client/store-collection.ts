@@ -1,4 +1,4 @@
-/** A collection whose values are in a store. */
+/** Implements `Collection` on top of the HTTP transport. */
 import { bytes } from './codecs.js';
 import type { Codec } from './codecs.js';
 import type {
@@ -35,7 +35,7 @@ export class StoreCollection<Value> implements Collection<Value> {
       ? `&version=${encodeURIComponent(past)}`
       : this.freshnessOf(named, { consistency, atLeast });
     const call = { ...limits, method: 'GET', target: named + which } as const;
-    // A session has not seen anything new by it.
+    // Reading an earlier version must not update the session.
     const { status, version = '', body } = await (isPast ? this.transport : this).send(call);
     if (status === 404) return undefined;
     return { key, value: await this.decoded(body, key), version };
@@ -96,11 +96,11 @@ export class StoreCollection<Value> implements Collection<Value> {
   }
 
   /**
-   * A request for one key. After a write that failed a session asks the primary: it may have been applied all
-   * the same.
+   * Sends a single-key request and records its version in the session. After a failed write, the session
+   * reads the key from the primary, because the write may have been applied.
    */
   async send(call: Call): Promise<Reply> {
-    // Without the parameters behind the key.
+    // Strip the query parameters that follow the key.
     const key = call.target.replace(/&.*/, '');
     const begunAt = this.memory?.notes ?? 0;
     try {
@@ -113,7 +113,7 @@ export class StoreCollection<Value> implements Collection<Value> {
     }
   }
 
-  /** Which replicas may answer a read, as a part of its query. */
+  /** Returns the query parameters that determine which replicas may serve a read. */
   private freshnessOf(key: string, { consistency, atLeast }: GetOptions): string {
     const known = this.memory?.versionOf(key);
     if (consistency === 'linearizable' || known === '') return '';
@@ -129,7 +129,7 @@ export class StoreCollection<Value> implements Collection<Value> {
   /** Returns the request for a put or delete, without its body. */
   writeCall(method: 'PUT' | 'DELETE', key: string, options: PutOptions): Call {
     const { ifAbsent, ifMatch, ttl, with: owner, ...limits } = options;
-    // As `found?.version` of a key that is absent: without a condition it would overwrite whatever comes.
+    // `ifMatch: found?.version` for an absent key must not become an unconditional write.
     if ('ifMatch' in options && typeof ifMatch !== 'string') {
       throw new InvalidRequestError('ifMatch is no version', notSent('malformed-header'));
     }
@@ -142,14 +142,17 @@ export class StoreCollection<Value> implements Collection<Value> {
     return { ...limits, method, target, headers, namesVersion: ifMatch !== undefined };
   }
 
-  /** As a query, since paths are folded on their way: `a/../b` would be another key. */
+  /**
+   * Returns the request target of a key. Uses the query form, because a path such as `a/../b` would be
+   * normalized.
+   */
   targetOf(key: string): string {
-    // From JavaScript also anything else, which would become a key such as `undefined`.
+    // JavaScript callers can pass other types, which would be coerced to keys such as `undefined`.
     if (typeof key === 'string') {
       try {
         return `/v1/kv?key=${encodeURIComponent(this.prefix + key)}`;
       } catch {
-        // Half a surrogate pair.
+        // The key contains an unpaired surrogate.
       }
     }
     throw new InvalidRequestError('A key is text', notSent('malformed-key'));

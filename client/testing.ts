@@ -1,6 +1,6 @@
 /**
- * `@kvorum/client/testing`: a store in memory for the tests of programs that use one. It stands in for the
- * network alone: conditions, codecs, sessions and errors are those of the client.
+ * `@kvorum/client/testing`: an in-memory fake of a cluster for application tests. It replaces only the
+ * network, so options, codecs, sessions and errors go through the real client.
  */
 import type { Collection } from './collection.js';
 import { connect } from './connect.js';
@@ -9,11 +9,14 @@ import { MemoryStore } from './memory-store.js';
 export { MemoryStore } from './memory-store.js';
 
 /**
- * An empty store, gone with the last reference to it.
+ * Creates a client for a new, empty in-memory store, which needs no cleanup. It supports the data operations.
+ * `explain` and `whoami` throw {@link UnsupportedError}.
  *
- *     const kv = memoryStore();
- *     await registerUser(kv, 'ada');
- *     expect((await kv.get('users/ada'))?.value).toBe('…');
+ * @returns A collection of all keys, with UTF-8 string values.
+ * @example
+ * const kv = memoryStore();
+ * await kv.put('users/ada', 'Ada');
+ * expect((await kv.get('users/ada'))?.value).toBe('Ada');
  */
 export function memoryStore(): Collection<string> {
   return connect('http://memory', { fetch: new MemoryStore().fetch, token: '' });

@@ -1,11 +1,11 @@
-/** Settles whatever happens: by the work, by the limit, or by whoever waits no longer. */
+/** Timeout and cancellation helpers for promises. */
 
-/** The longest time that timers take. */
+/** Maximum delay that `setTimeout` supports. */
 const timerMsMax = 2 ** 31 - 1;
 
 /**
- * Resolves to what `work` does, or to `otherwise` after `limitMs`. Rejects with the reason of `outer` if that
- * is aborted. Whatever ends it, the signal that `work` got is aborted then.
+ * Resolves to the result of `work`, or to `otherwise` after `limitMs`. Rejects with the reason of `outer` if
+ * it aborts. In every case, the signal passed to `work` is aborted afterwards.
  */
 export function within<Result>(
   limitMs: number,
@@ -40,12 +40,12 @@ export function within<Result>(
   });
 }
 
-/** Rejects if `signal` is aborted meanwhile. */
+/** Resolves after `ms` milliseconds. Rejects if `signal` aborts first. */
 export function pause(ms: number, signal: AbortSignal | undefined): Promise<void> {
   return within(ms, signal, undefined, forever);
 }
 
-/** For a race that something else has to end. */
+/** Returns a promise that never settles. */
 export function forever(): Promise<never> {
   return new Promise(() => undefined);
 }

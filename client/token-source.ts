@@ -1,8 +1,11 @@
-/** The token that goes with requests: asked for once for all calls that need it, and kept for a while. */
+/** Caches the bearer token, and shares one refresh among concurrent calls. */
 
 import type { Failed } from './next-step.js';
 
-/** A function is asked again every half minute, and after the store refused what it gave. */
+/**
+ * A bearer token, or a function that returns one. A function's result is cached for 30 seconds, or until the
+ * server rejects it.
+ */
 export type Token = string | (() => string | Promise<string>);
 
 const tokenMsMax = 30_000;
@@ -22,7 +25,7 @@ export class TokenSource {
     return this.newest;
   }
 
-  /** Of many calls that the same one was no good for, only the first has it replaced. */
+  /** Invalidates `token` if it is still cached, so that concurrent failures cause only one refresh. */
   drop(token: Promise<string | Failed>): void {
     if (token === this.newest) this.newest = undefined;
   }

@@ -1,4 +1,6 @@
-/** `transaction`: reads and writes of keys with one `{tag}`, as if nobody else did anything meanwhile. */
+/**
+ * `transaction`: serializable transactions on keys with one hash tag, using optimistic concurrency control.
+ */
 import { bytes } from './codecs.js';
 import type { Collection, Entry, WriteOptions } from './collection.js';
 import { ConflictError, InvalidRequestError } from './errors.js';
@@ -9,20 +11,66 @@ import { pause } from './time-limit.js';
 import { timeLeft } from './transport.js';
 import type { CallOptions } from './transport.js';
 
-/** All keys have the same `{tag}`, and each is written once at most. */
+/**
+ * The handle passed to the callback of {@link transaction}. Writes are buffered until the callback returns.
+ * All keys must share a `{tag}`, and each may be written at most once.
+ */
 export interface Transaction<Value> {
-  /** What is there, before anything that the transaction writes. */
+  /**
+   * Reads a key. The transaction commits only if the key is unchanged by then.
+   *
+   * @param key - The key to read.
+   * @returns The entry before this transaction's writes, or undefined if the key does not exist.
+   * @throws {@link InvalidRequestError} if the transaction has already written the key.
+   * @throws {@link InvalidValueError} if the codec cannot decode the value.
+   * @example
+   * const state = await t.get('{order-7}:state');
+   */
   get(key: string): Promise<Entry<Value> | undefined>;
   /**
-   * Writes a key when `work` has returned. As with `Collection.put`, the key becomes permanent unless `options`
-   * has `ttl` or `with`; pass `{ ttl: 'keep' }` to preserve its expiry. If a condition in `options` is not met,
-   * the transaction throws a `ConflictError`.
+   * Writes a key on commit. As with {@link Collection.put}, the key becomes permanent unless `options` has
+   * `ttl` or `with`. Pass `{ ttl: 'keep' }` to preserve its expiry.
+   *
+   * @param key - The key to write.
+   * @param value - The new value.
+   * @param options - Conditions and `ttl` in seconds. If a condition is not met, {@link transaction} throws a
+   *   {@link ConflictError}.
+   * @throws {@link InvalidRequestError} if the transaction has already written the key.
+   * @example
+   * t.put('{order-7}:state', 'paid');
    */
   put(key: string, value: Value, options?: WriteOptions): void;
+  /**
+   * Deletes a key on commit.
+   *
+   * @param key - The key to delete.
+   * @throws {@link InvalidRequestError} if the transaction has already written the key.
+   * @example
+   * t.delete('{order-7}:cart');
+   */
   delete(key: string): void;
-  /** Adds to a counter. `ttl` is in seconds, and applies only if the counter is created. */
+  /**
+   * Adds to a counter on commit. A missing key counts as 0.
+   *
+   * @param key - The counter's key.
+   * @param by - The integer to add. Defaults to 1.
+   * @param options - `min`, `max`, and a `ttl` in seconds that applies only if the counter is created. If a
+   *   bound is violated, {@link transaction} throws an error with the code `out-of-bounds`.
+   * @throws {@link InvalidRequestError} if the transaction has already written the key.
+   * @example
+   * t.increment('{order-7}:items', -1, { min: 0 });
+   */
   increment(key: string, by?: number, options?: CounterOptions): void;
-  /** Adds a job to a queue, behind those of earlier calls. It can be claimed after `delay` seconds. */
+  /**
+   * Adds a job to a queue on commit, after the jobs of earlier calls.
+   *
+   * @param queue - The queue's prefix, with the transaction's `{tag}`.
+   * @param value - The job.
+   * @param options - `delay` is the number of seconds before the job can be claimed. Defaults to 0.
+   * @throws {@link InvalidRequestError} if `queue` is not a well-formed string.
+   * @example
+   * t.append('{order-7}/mails/', 'receipt');
+   */
   append(queue: string, value: Value, options?: { delay?: number | undefined }): void;
 }
 
@@ -52,14 +100,23 @@ const readCall = { method: 'POST', isRead: true, target, field: 'rows' } as cons
 const conflictPauseMs = 20;
 
 /**
- * Runs `work`, and then writes all that it asked for, or nothing. If what it has read has changed meanwhile,
- * it runs once more, so it does nothing but this. Resolves to what it returned. An error thrown by `work` is
- * rethrown only if its reads were consistent with each other; otherwise `work` runs again.
+ * Runs `work` and then commits its writes atomically. If a key that it read has changed in the meantime,
+ * `work` runs again, so it must have no other side effects.
  *
- *     await transaction(kv, async (t) => {
- *       if ((await t.get('{order-7}:state'))?.value !== 'open') return;
- *       t.put('{order-7}:state', 'paid');
- *     });
+ * @param collection - The collection that contains the keys.
+ * @param work - Reads and writes keys through the {@link Transaction}. All keys must share a `{tag}`.
+ * @param options - Abort signal, and the timeout in milliseconds for all attempts together.
+ * @returns The result of the run of `work` that committed.
+ * @throws {@link ConflictError} if conflicts persist until the timeout, or a write's own condition is not
+ *   met.
+ * @throws {@link InvalidRequestError} with the code `different-tags` if the keys do not share a tag.
+ * @throws {@link UnknownOutcomeError} if the transaction may or may not have committed.
+ * @throws Any error that `work` throws, provided that its reads were consistent. Otherwise `work` runs again.
+ * @example
+ * await transaction(kv, async (t) => {
+ *   if ((await t.get('{order-7}:state'))?.value !== 'open') return;
+ *   t.put('{order-7}:state', 'paid');
+ * });
  */
 export async function transaction<Value, Result>(
   collection: Collection<Value>,
@@ -86,7 +143,7 @@ export async function transaction<Value, Result>(
       if (!(error instanceof ConflictError) || pauseMs >= remainingMs()) throw error;
       if (attempt.reads.size === 0) throw error;
       await pause(pauseMs, signal);
-      // All at once, so that the next run sees them as they were together.
+      // Reread all keys atomically, so that the next run starts from a consistent snapshot.
       known = await readAll(store, attempt.reads, limits());
       // One conflict with unchanged reads can be a key that was created and deleted in between.
       const isUnexplained = attempt.hasOwnConditions && (await haveSameVersions(attempt.reads, known));
@@ -172,7 +229,7 @@ class Attempt<Value> implements Transaction<Value> {
     });
   }
 
-  /** Also what only reads is checked, so that it has seen what was there together. */
+  /** Commits the writes. A read-only transaction still validates that its reads were consistent. */
   async commit(): Promise<void> {
     const { store, writes, appends } = this;
     const conditions = await Promise.all(this.conditions());

@@ -1,6 +1,6 @@
 /**
- * Sends a request until it has an answer or its time is over, to whichever endpoint serves. This file alone
- * touches the world; what to do next is decided in `next-step.ts`.
+ * Sends requests with retries and endpoint failover until they succeed or time out. All network I/O happens
+ * here. The retry decisions are made in `next-step.ts`.
  */
 import { endpointAfter, firstEndpoint } from './endpoint-choice.js';
 import { InvalidRequestError } from './errors.js';
@@ -15,28 +15,32 @@ import { pause, within } from './time-limit.js';
 import { TokenSource } from './token-source.js';
 import type { Token } from './token-source.js';
 
+/** Cancellation and timeout options accepted by most calls. */
 export interface CallOptions {
-  /** Ends the call with the signal's reason. A write may have been applied all the same. */
+  /** Aborts the call, which then throws the signal's reason. An aborted write may still be applied. */
   signal?: AbortSignal | undefined;
-  /** When the call is over at the latest: 15,000 unless said otherwise, and at most 50,000 for a write. */
+  /**
+   * Timeout including retries, in milliseconds. Writes are limited to 50,000. Defaults to the client's {@link
+   * ConnectOptions.timeoutMs}, which is 15,000 unless configured.
+   */
   timeoutMs?: number | undefined;
 }
 
 export interface Call extends CallOptions {
   method: 'GET' | 'PUT' | 'DELETE' | 'POST';
-  /** It changes nothing, though its method is POST. */
+  /** Marks a POST request as read-only. */
   isRead?: boolean;
   /** Path and query. */
   target: string;
   headers?: Record<string, string>;
   body?: string | Uint8Array;
-  /** The condition names a version. */
+  /** Whether the condition specifies a version. */
   namesVersion?: boolean;
-  /** The store may hold its answer back for so long. */
+  /** How long the server may hold a blocking request before it responds. */
   waitMs?: number;
   /** Replaces the target after the first attempt has failed, and restarts the time limit. For reads only. */
   retry?: { target: string; timeoutMs: number };
-  /** Of an answer that has no version: what it says. */
+  /** Post-processes a response, to recognize a success that has no version header. */
   read?: (reply: Reply) => Reply;
 }
 
@@ -47,33 +51,40 @@ export interface TransportOptions {
   timeoutMs: number;
 }
 
-/** An answer begins within this: workers try for five seconds themselves before they say that they cannot. */
+/**
+ * Timeout for the response headers of one attempt. Exceeds the five seconds for which a worker itself tries.
+ */
 const answerMsMax = 7_000;
-/** A body takes a second for each 64 KiB on a slow way up. */
+/** Additional time per request byte, which allows for an upload rate of 64 KiB/s. */
 const sendMsPerByte = 1_000 / 2 ** 16;
-/** The store remembers the name of a write for at least a minute. */
+/** Maximum duration of a write. The server retains idempotency records for at least a minute. */
 const writeMsMax = 50_000;
-/** An endpoint that is silent for this long is asked whether it lives, and has as long to answer. */
+/** Time without a response after which an endpoint is probed for liveness. Also the probe's timeout. */
 const silenceMs = 1_000;
 /** Maximum time for which a starting watch delays the writes of its client. */
 const writeDelayMsMax = 5_000;
-/** What every `fetch` takes in a header; it leaves out what ends a line behind it, as in a file. */
+/**
+ * Header values that every `fetch` accepts. Trailing line breaks, as in a token file, are stripped by
+ * `fetch`.
+ */
 const headerText = /^[ -~]*[\t\r\n]*$/;
 const refusal = /ECONNREFUSED|ENOTFOUND|EAI_AGAIN|Connection ?refused/i;
 
-/** Nothing was sent to whoever shows it. */
+/** Matches certificate validation errors, which occur before the request is sent. */
 const distrust = /CERT|certificate|LEAF_SIGNATURE/;
 
 const asItIs = (reply: Reply) => reply;
 const silent: Failed = { type: 'silent' };
-// Nothing is sent then.
+// These count as `refused` because no request was sent.
 const noToken: Failed = { type: 'refused', cause: new Error('No token came') };
 const tooLate: Failed = { type: 'refused', cause: new Error('No time was left') };
 
 export class Transport {
   private endpoint: number;
   private readonly budget = new RetryBudget();
-  /** Names begin with what no other client has, and then count, which keeps the store's index tidy. */
+  /**
+   * Random prefix of idempotency keys. A counter follows it, which gives the server's index good locality.
+   */
   private readonly client = randomText();
   private writes = 0;
   private readonly questions = new Map<string, Promise<boolean>>();
@@ -94,7 +105,7 @@ export class Transport {
     void settled.then(() => this.startingWatches.delete(settled));
   }
 
-  /** Resolves to an answer of success, or to one that the key is absent. Throws a `KvorumError` otherwise. */
+  /** Resolves to a successful or key-not-found response. Throws a `KvorumError` otherwise. */
   async send(call: Call): Promise<Reply> {
     const { endpoints, timeoutMs } = this.options;
     const isWrite = call.method !== 'GET' && call.isRead !== true;
@@ -158,13 +169,13 @@ export class Transport {
       this.tokens.drop(asked);
       return token;
     }
-    // Whatever came before may have lasted longer than it should.
+    // The preceding steps may have overrun the deadline.
     const leftMs = remainingMs();
     if (leftMs <= 0) return tooLate;
     const headers = token === '' ? call.headers : { ...call.headers, Authorization: `Bearer ${token}` };
     const { waitMs = 0 } = call;
     const answerMs = answerMsMax + waitMs + sendMsPerByte * bytesIn(call.body);
-    // A value may take as long to arrive as the call has.
+    // Downloading a value may use the call's entire remaining time.
     const limitMs = call.method === 'GET' ? leftMs : Math.min(answerMs, leftMs);
     return within<Reply | Failed>(limitMs, signal, silent, (inner) =>
       Promise.race([
@@ -174,7 +185,7 @@ export class Transport {
     );
   }
 
-  /** The whole answer, or why there is none. */
+  /** Sends one request and returns the complete response, or the kind of failure. */
   private async exchange(
     url: string,
     call: Call,
@@ -201,14 +212,14 @@ export class Transport {
     }
   }
 
-  /** Resolves once an endpoint is silent altogether, and not only slow with one request. */
+  /** Resolves when an endpoint fails a liveness probe, which distinguishes a dead one from a slow request. */
   private async death(url: string, askAfterMs: number, signal: AbortSignal): Promise<Failed> {
     do await pause(askAfterMs, signal);
     while (await this.lives(url));
     return { type: 'dead' };
   }
 
-  /** One question for all calls that wait there. */
+  /** Probes `/livez`. Concurrent calls to the same endpoint share one probe. */
   private lives(url: string): Promise<boolean> {
     let question = this.questions.get(url);
     if (question === undefined) {
@@ -225,11 +236,12 @@ export class Transport {
 }
 
 /**
- * A write also ends by the wall clock, since the other one may stand still while a machine sleeps: sent again
- * after the store has forgotten its name, it would be applied twice.
+ * Returns a function that reports the remaining milliseconds. Writes are also limited by the wall clock,
+ * because the monotonic clock can stop during suspend, and a retry after the idempotency record has expired
+ * would be applied twice.
  */
 export function timeLeft(limitMs: number, isWrite: boolean): () => number {
-  // NaN, as of a setting that is missing, would be no limit at all.
+  // NaN, for example from a missing setting, would disable the limit.
   if (typeof limitMs !== 'number' || !(limitMs >= 0)) {
     throw new InvalidRequestError('timeoutMs is no time', { code: 'malformed-timeout', applied: 'nothing' });
   }
@@ -240,12 +252,12 @@ export function timeLeft(limitMs: number, isWrite: boolean): () => number {
   };
 }
 
-/** At most: a character takes up to three. */
+/** Returns an upper bound for the body size. A UTF-16 code unit takes at most three bytes. */
 function bytesIn(body: string | Uint8Array = ''): number {
   return typeof body === 'string' ? 3 * body.length : body.length;
 }
 
-/** `crypto.randomUUID` is missing on pages without TLS. */
+/** Returns a random ID. `crypto.randomUUID` is unavailable in insecure browser contexts. */
 function randomText(): string {
   return Array.from(crypto.getRandomValues(new Uint32Array(3)), (word) => word.toString(36)).join('');
 }

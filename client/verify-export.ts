@@ -10,10 +10,13 @@ import { ask, storeOf, targetOf } from './json-call.js';
 import type { StoreCollection } from './store-collection.js';
 import type { CallOptions } from './transport.js';
 
-/** `permanent`: the key has the row's value, but has lost its TTL or owner. */
+/**
+ * How a key differs from its row in an export: it is `absent`, has a `different` value or content type, or is
+ * `permanent`, which means that it has the row's value but has lost its TTL or owner.
+ */
 export type Difference = 'absent' | 'different' | 'permanent';
 
-/** `timeoutMs` applies to each request. */
+/** Options for {@link verifyExport}. `timeoutMs` applies to each request. */
 export interface VerifyOptions extends CallOptions {
   /** Accepts a file without a trailer. @defaultValue false */
   partial?: boolean | undefined;
@@ -23,6 +26,7 @@ export interface VerifyOptions extends CallOptions {
   onDifference?: ((key: string, difference: Difference) => void) | undefined;
 }
 
+/** The row counts returned by {@link verifyExport}. */
 export interface VerifyResult {
   /** The number of rows in the file. */
   rows: number;
@@ -42,7 +46,12 @@ const concurrentReadsMax = 16;
  * With `against`, it also checks that the cluster has the value and content type of every row, and that rows
  * with a TTL or an owner still have one. Keys that are not in the file are ignored.
  *
- * @throws {@link InvalidRequestError} with the code `invalid-export` and the line number if the file is invalid.
+ * @param source - The contents of a file written by {@link exportKeys}.
+ * @param options - A collection to compare against, a callback for differences, abort signal and timeout.
+ * @returns The numbers of total, expired and differing rows.
+ * @throws {@link InvalidRequestError} with the code `invalid-export` and the line number if the file is
+ *   invalid.
+ * @throws {@link KvorumError} if a request for the comparison fails.
  * @example
  * const { different } = await verifyExport(createReadStream('users.ndjson'), { against: kv });
  */

@@ -52,6 +52,7 @@ interface WatchLimits {
   timeoutMs?: number | undefined;
 }
 
+/** Options for {@link watch}. */
 export interface WatchOptions extends WatchLimits {
   /** Watches only keys with this prefix. Events include the prefix in their key. */
   prefix?: string | undefined;
@@ -59,6 +60,7 @@ export interface WatchOptions extends WatchLimits {
   initial?: boolean | undefined;
 }
 
+/** Options for {@link watchKeys}. */
 export interface WatchKeysOptions extends WatchLimits {
   /** Watches the keys with this prefix. Without `prefix` and `key`, the whole collection is watched. */
   prefix?: string | undefined;
@@ -84,8 +86,12 @@ const defaultTimeoutMs = 60_000;
  * The watch starts when it is called, not at the first iteration, so it includes later writes by the same
  * client. Await {@link Watch.ready} before relying on it for writes by other clients.
  *
- * @throws {@link KvorumError} with the code `history-gone` if changes were compacted before they were read. With
- *   `initial`, a `reset` event is delivered instead.
+ * @param collection - The collection to watch.
+ * @param options - Prefix, `initial` state, abort signal, and the tolerated outage in milliseconds (default
+ *   60,000).
+ * @returns An endless async iterator over the changes.
+ * @throws {@link KvorumError} with the code `history-gone` if changes were compacted before they were read.
+ *   With `initial`, a `reset` event is delivered instead.
  * @throws {@link UnavailableError} if the cluster is unreachable for `timeoutMs`.
  * @example
  * for await (const change of watch(users, { initial: true })) {
@@ -130,8 +136,13 @@ export function watch<Value>(
 }
 
 /**
- * Watches keys without transferring their values. Guarantees and errors are those of {@link watch}.
+ * Watches keys without transferring their values. The guarantees are those of {@link watch}.
  *
+ * @param collection - The collection that contains the keys.
+ * @param options - Key, prefix, abort signal, and the tolerated outage in milliseconds (default 60,000).
+ * @returns An endless async iterator over the changes.
+ * @throws {@link KvorumError} with the code `history-gone` if changes were compacted before they were read.
+ * @throws {@link UnavailableError} if the cluster is unreachable for `timeoutMs`.
  * @example
  * for await (const { key } of watchKeys(kv, { prefix: 'images/' })) cache.delete(key);
  */

@@ -18,6 +18,7 @@ export interface FailedJob<Value> extends ClaimedJob<Value | undefined> {
   readonly deadLettered: boolean;
 }
 
+/** Options for {@link work}. */
 export interface WorkOptions<Value> extends RetryOptions {
   /** Number of jobs that are processed at the same time. @defaultValue 1 */
   concurrency?: number | undefined;
@@ -44,9 +45,15 @@ const permanentErrors = [AccessError, InvalidRequestError, UnsupportedError];
  * handler throws, the job is retried with exponential backoff, and moves to the dead-letter queue after
  * `maxAttempts`. Delivery is at least once, so handlers should be idempotent.
  *
- * A handler may settle the job itself, for example by deleting it in a transaction.
- *
- * @throws {@link AccessError} or {@link InvalidRequestError} if the server rejects the claim request.
+ * @param collection - The collection that contains the queue.
+ * @param queue - The queue's prefix. It must contain a `{tag}`.
+ * @param handler - Processes one job. It may settle the job itself, for example by deleting it in a
+ *   transaction.
+ * @param options - `concurrency` (default 1), claim `ttl` in seconds (default 30), retry policy and stop
+ *   conditions.
+ * @returns A promise that resolves when the consumer has stopped and the jobs in progress have finished.
+ * @throws {@link AccessError}, {@link InvalidRequestError} or {@link UnsupportedError} if the server rejects
+ *   the claim request. Other errors are passed to `onError`.
  * @example
  * await work(kv, '{mails}/', (job) => send(job.value), { concurrency: 4, maxAttempts: 10 });
  */
