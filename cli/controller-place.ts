@@ -7,7 +7,7 @@ import type { AgentFetch } from './agent-fetch.js';
 import type { StatusView } from './findings.js';
 import { endpointsOf, fetchOf, isUsualStore, urlOf } from './store-options.js';
 import type { StoreOptions } from './store-options.js';
-import { ownFetch, readView } from './view.js';
+import { ownFetch, readControllerView } from './view.js';
 
 export interface ControllerOptions extends StoreOptions {
   controller?: string;
@@ -46,7 +46,7 @@ async function namedBy(worker: string, fetch: AgentFetch): Promise<string | null
 async function isControllerOf(worker: string, controller: string): Promise<boolean> {
   const { port } = new URL(worker);
   try {
-    const { view } = await readView<StatusView>([controller], '/v1/status', askMs);
+    const { view } = await readControllerView<StatusView>([controller], '/v1/status', askMs);
     return view.workers.some(({ url }) => new URL(url).port === port);
   } catch {
     return false;

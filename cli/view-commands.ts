@@ -18,7 +18,7 @@ import { tableOf, writeData, writeJson } from './output.js';
 import { endpointsOf, fetchOf, isUsualStore, urlOf } from './store-options.js';
 import type { StoreOptions } from './store-options.js';
 import { argumentText } from './value-source.js';
-import { readView } from './view.js';
+import { readControllerView, readView } from './view.js';
 
 const statusPath = '/v1/status';
 
@@ -61,7 +61,7 @@ async function readStatus(options: ControllerOptions): Promise<Seen> {
     const controller = urlOf(given);
     try {
       const fetch = fetchOf(options);
-      const { view } = await readView<StatusView>([controller], statusPath, timeout, fetch);
+      const { view } = await readControllerView<StatusView>([controller], statusPath, timeout, fetch);
       const restarts = await readRestarts(() => Promise.resolve([controller]), timeout, fetch);
       return { view, findings: statusFindings(view), restarts };
     } catch (error) {
@@ -82,7 +82,7 @@ async function readRestarts(
   fetch?: AgentFetch,
 ): Promise<RestartsView | null> {
   try {
-    return (await readView<RestartsView>(await controllers(), '/v1/safety', timeout, fetch)).view;
+    return (await readControllerView<RestartsView>(await controllers(), '/v1/safety', timeout, fetch)).view;
   } catch (error) {
     // The controller is unreachable.
     if (error instanceof KvorumError) return null;

@@ -12,6 +12,19 @@ export interface Seen<View> {
 /** Timeout per URL, so that one unresponsive server does not use up the overall timeout. */
 const askMsMax = 3_000;
 
+/**
+ * Reads a status endpoint of the controller without sending `KVORUM_TOKEN`: these endpoints are public, and
+ * the controller's port does not support TLS.
+ */
+export function readControllerView<View>(
+  urls: readonly string[],
+  target: string,
+  timeoutMs: number,
+  fetch: AgentFetch = ownFetch,
+): Promise<Seen<View>> {
+  return readView(urls, target, timeoutMs, (url, init) => fetch(url, { ...init, headers: {} }));
+}
+
 /** Tries `urls` in order and returns the first successful response. Throws the last error if all fail. */
 export async function readView<View>(
   urls: readonly string[],
