@@ -19,7 +19,8 @@ it.each([
     else response.writeHead(503).end('{}');
   });
   const urlOf = (server: typeof worker) => `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
-  for (const server of [controller, worker]) await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
+  for (const server of [controller, worker])
+    await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
 
   const env = { ...process.env, KVORUM_URL: urlOf(worker), KVORUM_TOKEN: 'secret' };
   const words = [program, ...options(urlOf(controller))];

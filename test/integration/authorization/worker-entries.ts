@@ -129,6 +129,7 @@ export const entries: readonly Entry[] = [
       [`POST ${kv(text)}&renew=60`, 412, stale],
       [`POST ${kv(text)}&release=5`, 200, current],
       [`POST ${kv(text)}&release`, 412, stale],
+      [`POST ${kv(text)}&release=backoff&minAttempt=2`, 412, stale],
       [`POST /v1/claim?prefix=${queue}&ttl=60&maxAttempts=1&retryAfter=2&maxRetryAfter=3`, 200],
       [`POST /v1/claim?prefix=${queue}&wait=1`, 200],
       batch({ op: 'put', key: text, ...value, ifMatch: '2-9' }),

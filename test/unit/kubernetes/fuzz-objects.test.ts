@@ -3,7 +3,7 @@
  * edit.
  */
 import { expect, it, jest } from '@jest/globals';
-import { RingJsonError } from '../../../core/ring/ring-json.js';
+import { ringDocument, RingJsonError } from '../../../core/ring/ring-json.js';
 import { ringNotesOf } from '../../../core/ring/ring-notes.js';
 import { accessStatus, accessStatusOf } from '../../../operator/kubernetes/access/access-status.js';
 import type { ApiObject } from '../../../operator/kubernetes/api/api-objects.js';
@@ -90,8 +90,9 @@ it('reads any spec record without weakening its auth mode', async () => {
 
 it('accepts a ring or rejects it with a reason', async () => {
   const ring = observed({ workers: [{}] }).controller?.ring;
-  expect(decodeRingContents({ data: { 'ring.json': JSON.stringify(ring) } }).record).toEqual(ring);
-  const failures = await failedMutations(ring, (text) => {
+  const document = ring && ringDocument(ring);
+  expect(decodeRingContents({ data: { 'ring.json': JSON.stringify(document) } }).record).toEqual(ring);
+  const failures = await failedMutations(document, (text) => {
     try {
       decodeRingContents({ data: { 'ring.json': text } });
     } catch (error) {
