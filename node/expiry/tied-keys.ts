@@ -8,7 +8,7 @@
 import type { NotApplied, WriteOperation, WriteOutcome } from '../../core/protocol/operation.js';
 import type { RangePart } from '../../core/protocol/range-read.js';
 import { allTies, markKey, tiedKey, tiesOf } from '../../core/protocol/ties.js';
-import { encodeTransaction, transactionOf } from '../../core/protocol/transaction.js';
+import { encodeTransaction, transactionItemsMax, transactionOf } from '../../core/protocol/transaction.js';
 import type { Transaction, TransactionOperation } from '../../core/protocol/transaction.js';
 import { ownersIn } from '../../core/replication/primary/ties.js';
 import type { Owner } from '../../core/replication/primary/ties.js';
@@ -21,7 +21,8 @@ type Done = (outcome: WriteOutcome) => void;
 /**
  * Callback for one batch. `done`: retry immediately. `later`: wait for in-flight writes and retry next tick.
  */
-type Ended = (progress: 'done' | 'later' | NotApplied) => void;
+type Ended = (progress: Progress) => void;
+type Progress = 'done' | 'later' | NotApplied;
 
 /** Time limit for a cascade. After it, the request is rejected and the caller may retry. */
 const patienceMs = 5_000;
@@ -75,6 +76,29 @@ export class TiedKeys {
 
   /** Submits a delete or transaction to the local primary, deleting dependent keys first if necessary. */
   write(partition: number, epoch: number, operation: WriteOperation, done: Done, giveUpAt = 0): void {
+    this.attempt(partition, epoch, operation, (outcome) => {
+      const owners = ownersIn(outcome);
+      if (owners === null || outcome.type !== 'notApplied') return done(outcome);
+      const { reason, detail } = outcome;
+      const refused = { type: 'notApplied', reason, detail } as const;
+      const until = giveUpAt === 0 ? this.clock.now() + patienceMs : giveUpAt;
+      if (this.clock.now() >= until) return done(refused);
+      const again = () => this.write(partition, epoch, operation, done, until);
+      const ended: Ended = (progress) => {
+        if (progress === 'done') again();
+        else if (progress === 'later') this.waiting.push(again);
+        else done(progress);
+      };
+      const isExpiry = owners.every(({ dueAt }) => dueAt !== null);
+      this.readBatch(partition, epoch, owners, (group) => {
+        if ('type' in group) done(group);
+        else if (isExpiry) this.submit(partition, epoch, group, ended);
+        else this.submitWithRequest(partition, epoch, group, { operation, done }, ended);
+      });
+    });
+  }
+
+  private attempt(partition: number, epoch: number, operation: WriteOperation, done: Done): void {
     // Record new dependents before the write is queued, because a later delete is evaluated after it.
     const ties = operation.type === 'transaction' && hasTies(operation);
     if (ties) {
@@ -85,18 +109,35 @@ export class TiedKeys {
     if (!this.free.has(partition)) operation.mayHaveTies = true;
     this.local.write(partition, epoch, operation, (outcome) => {
       if (ties) this.count(partition, -1);
-      const owners = ownersIn(outcome);
-      if (owners === null || outcome.type !== 'notApplied') return done(outcome);
-      const { reason, detail } = outcome;
-      const refused = { type: 'notApplied', reason, detail } as const;
-      const until = giveUpAt === 0 ? this.clock.now() + patienceMs : giveUpAt;
-      if (this.clock.now() >= until) return done(refused);
-      const again = () => this.write(partition, epoch, operation, done, until);
-      this.endTied(partition, epoch, owners, (progress) => {
-        if (progress === 'done') again();
-        else if (progress === 'later') this.waiting.push(again);
-        else done(progress);
-      });
+      done(outcome);
+    });
+  }
+
+  /**
+   * Submits a batch under the conditions of a request, and the request directly after it. No other write can
+   * then make the request fail once its last batch is applied.
+   *
+   * @param ended - Called instead of `request.done` if the request has to be repeated.
+   */
+  private submitWithRequest(
+    partition: number,
+    epoch: number,
+    group: Group,
+    { operation, done }: { operation: WriteOperation; done: Done },
+    ended: Ended,
+  ): void {
+    const own = operation.type === 'transaction' ? (transactionOf(operation)?.conditions ?? []) : [];
+    const conditions = [...group.conditions, ...own].slice(0, transactionItemsMax);
+    let progress: Progress | null = null;
+    let isBlocked = false;
+    this.submit(partition, epoch, { ...group, conditions }, (result) => {
+      progress = result;
+      if (isBlocked) ended(result);
+    });
+    this.attempt(partition, epoch, operation, (outcome) => {
+      if (outcome.type !== 'notApplied') return done(outcome);
+      isBlocked = true;
+      if (progress !== null) ended(progress);
     });
   }
 
@@ -106,12 +147,17 @@ export class TiedKeys {
     else this.inFlight.delete(partition);
   }
 
-  /** Deletes one batch of the dependents of `owners`. */
-  private endTied(partition: number, epoch: number, owners: readonly Owner[], done: Ended): void {
+  /** Builds the transaction that deletes the next batch of the dependents of `owners`. */
+  private readBatch(
+    partition: number,
+    epoch: number,
+    owners: readonly Owner[],
+    done: (batch: Group | NotApplied) => void,
+  ): void {
     const group: Group = { conditions: [], operations: [], reads: [] };
     const gather = ([owner, ...others]: readonly Owner[]): void => {
       const room = thresholds.dependentKeysPerWrite - group.operations.length;
-      if (owner === undefined || room <= 0) return this.submit(partition, epoch, group, done);
+      if (owner === undefined || room <= 0) return done(group);
       const read = { range: tiesOf(owner.key), consistency, limit: room + 1 };
       firstRows(this.local, partition, epoch, read, (outcome) => {
         if (outcome.type === 'notApplied') return done(outcome);

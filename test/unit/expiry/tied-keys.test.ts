@@ -42,9 +42,15 @@ class Primary {
     this.a.settle();
   }
 
-  write(operation: WriteOperation): WriteOutcome {
+  /** Starts a write. Returns the list that will receive its outcome. */
+  begin(operation: WriteOperation): WriteOutcome[] {
     const outcomes: WriteOutcome[] = [];
     this.keeper.replicas.write(0, 2, operation, (outcome) => outcomes.push(outcome));
+    return outcomes;
+  }
+
+  write(operation: WriteOperation): WriteOutcome {
+    const outcomes = this.begin(operation);
     for (let steps = 0; outcomes.length === 0 && steps < 200; steps += 1) this.step();
     const [outcome] = outcomes;
     if (outcome === undefined) throw new Error('no outcome');
@@ -206,3 +212,21 @@ it('a transaction whose reads are too large does not delete dependent keys', () 
   expect(primary.write({ ...put('{s}'), type: 'transaction', value }).type).toBe('unchanged');
   expect([primary.has('{s}'), primary.has('{s}a')]).toEqual([true, true]);
 });
+
+it.each([0, 1, 2, 3])(
+  'a transaction that deletes an owner is atomic if its condition is broken after %i steps',
+  (steps) => {
+    const primary = new Primary();
+    primary.open(60_000);
+    primary.tie('{s}a');
+    const conditions = [{ key: bytes('{s}veto'), version: null, exists: false }];
+    const operations = [{ ...plain, type: 'delete', key: session } as const];
+    const value = encodeTransaction({ conditions, operations, reads: [] });
+    const outcomes = primary.begin({ ...put('{s}'), type: 'transaction', value });
+    for (let step = 0; step < steps; step += 1) primary.step();
+    primary.write(put('{s}veto'));
+    for (let step = 0; step < 10; step += 1) primary.step();
+    const isRejected = outcomes[0]?.type === 'unchanged';
+    expect([outcomes.length, primary.has('{s}'), primary.has('{s}a')]).toEqual([1, isRejected, isRejected]);
+  },
+);
