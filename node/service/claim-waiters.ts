@@ -79,7 +79,9 @@ class WaitList implements WatchSink {
     claim.caller.whenBarred(() => this.stop(waiter));
     this.waiters.push(waiter);
     if (this.waiters.length > this.sweepAt) this.sweep();
-    this.wake(1);
+    // The request may be a retry that has already claimed a job, so it must not wait behind the others.
+    if (claim.caller.isGone) this.finish(waiter);
+    else this.attempt(waiter);
   }
 
   changes(changes: readonly Change[]): boolean {

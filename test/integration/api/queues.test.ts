@@ -280,6 +280,17 @@ describe('a blocking claim', () => {
     expect(api.store.watches.map(({ isStopped }) => isStopped)).toEqual([true]);
   });
 
+  it('returns the job of a retried claim without waiting behind other clients', async () => {
+    const key = await keyOf(await append('a'));
+    const headers = { 'Idempotency-Key': 'retried-claim' };
+    expect((await claim(waiting, headers)).key).toBe(key);
+    const other = claim(waiting);
+    const { sink } = await watching();
+    expect((await claim(waiting, headers)).key).toBe(key);
+    sink.ended();
+    expect((await other).status).toBe(204);
+  });
+
   it('restarts its watch after a gap, and finds a job that arrived before the watch started', async () => {
     const reply = claim(waiting);
     const { sink } = await watching();
