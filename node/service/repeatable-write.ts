@@ -17,7 +17,16 @@ interface Identity {
   idempotencyKey: string;
 }
 
-const noOps: readonly WriteResult[] = [{ type: 'absent' }, { type: 'preconditionFailed', current: null }];
+interface ResultKind {
+  type: string;
+  cause?: string;
+}
+
+const noOps: readonly WriteResult[] = [
+  { type: 'absent' },
+  { type: 'preconditionFailed', current: null },
+  { type: 'preconditionFailed', current: null, cause: 'noOwner' },
+];
 
 /**
  * Records the result of a write that changed nothing, or recovers that result for a retry.
@@ -25,7 +34,7 @@ const noOps: readonly WriteResult[] = [{ type: 'absent' }, { type: 'precondition
  * @param result - The result of the latest attempt.
  * @param done - Receives the result to report.
  */
-export function rememberNoOp<Result extends { type: string; cause?: string; reason?: string }>(
+export function rememberNoOp<Result extends ResultKind & { reason?: string }>(
   store: Pick<Store, 'write'>,
   write: Identity,
   result: Result,
@@ -33,7 +42,7 @@ export function rememberNoOp<Result extends { type: string; cause?: string; reas
 ): void {
   const recover = ([candidate, ...others]: readonly WriteResult[]): void => {
     if (candidate === undefined) return done(result);
-    store.write(markerOf(write, candidate.type), (outcome) => {
+    store.write(markerOf(write, candidate), (outcome) => {
       if (outcome.type === 'applied') done(outcome.replayed ? candidate : result);
       else if (outcome.type !== 'notApplied' && outcome.type !== 'unknown') done(result);
       else if (outcome.reason === 'idempotencyConflict') recover(others);
@@ -41,16 +50,16 @@ export function rememberNoOp<Result extends { type: string; cause?: string; reas
     });
   };
   if (result.reason === 'idempotencyConflict') return recover(noOps);
-  // An import sends a dependent key again after its owner.
-  if (!noOps.some(({ type }) => type === result.type) || result.cause === 'noOwner') return done(result);
-  store.write(markerOf(write, result.type), (outcome) =>
+  if (!noOps.some(({ type }) => type === result.type)) return done(result);
+  store.write(markerOf(write, result), (outcome) =>
     done(outcome.type === 'notApplied' || outcome.type === 'unknown' ? outcome : result),
   );
 }
 
 /** Expires an internal key that never exists. Unlike `checkpointClock`, a 0.2.0 primary supports that. */
-function markerOf({ key, idempotencyKey }: Identity, resultType: string): WriteOperation {
-  const operations = [{ ...noArguments, type: 'end', key: clockKey, contentType: resultType } as const];
+function markerOf({ key, idempotencyKey }: Identity, { type, cause }: ResultKind): WriteOperation {
+  const contentType = cause === 'noOwner' ? cause : type;
+  const operations = [{ ...noArguments, type: 'end', key: clockKey, contentType } as const];
   const transaction = { conditions: [], operations, reads: [] };
   return { ...transactionOperation(transaction, idempotencyKey, defaultLimits), key };
 }

@@ -1,5 +1,6 @@
 /** Writes the rows of an import or a key restore, retries temporary failures, and counts the outcomes. */
 import { Buffer } from 'node:buffer';
+import { createHash } from 'node:crypto';
 import { KvorumError } from '../../../core/errors.js';
 import type { Limits } from '../../../core/limits.js';
 import { keyText } from '../../../core/protocol/entry.js';
@@ -170,7 +171,7 @@ export class RowWriter {
       case 'absent':
         return this.count(pending.row, outcome);
       case 'preconditionFailed':
-        if (result.cause === 'noOwner') return void attempt.ownerless.push(pending.row);
+        if (result.cause === 'noOwner') return void attempt.ownerless.push(forResend(pending.row));
         if (this.options.existing === null) return this.count(pending.row, 'conflict');
         return fail(attempt, pending, 'other clients keep changing the same keys');
       case 'notApplied':
@@ -188,6 +189,13 @@ export class RowWriter {
     if (this.samples[outcome].length < samplesMax)
       this.samples[outcome].push(Buffer.from(write.key).toString());
   }
+}
+
+/** Returns a row to send after its owner. If the failure was remembered, that requires a new idempotency key. */
+function forResend(row: ImportRow): ImportRow {
+  if (row.mayBeOverwritten !== true) return row;
+  const hash = createHash('sha256').update(row.idempotencyKey).digest('base64url');
+  return { ...row, idempotencyKey: `import-${hash.slice(0, 22)}` };
 }
 
 function runAll<Item extends { write: Write }>(

@@ -253,6 +253,26 @@ it.each([1, 2 ** 23])(
   },
 );
 
+it.each([1, 2 ** 23])(
+  'does not revert a row that superseded a dependent row in a retry (chunks of %i bytes)',
+  async (importChunkBytes) => {
+    setThresholds({ importChunkBytes });
+    const body = fileOf([
+      { key: '{t}a', value: 'first', with: '{t}owner' },
+      { key: '{t}b', value: 'dependent', with: '{t}owner' },
+      { key: '{t}a', value: 'last' },
+      { key: '{t}owner', value: '' },
+    ]);
+    const headers = { 'Idempotency-Key': `no-owner-${importChunkBytes}` };
+    for (let attempt = 0; attempt < 2; attempt += 1) {
+      const response = await api.fetch('/v1/import?partial=true', { method: 'PUT', body, headers });
+      expect(await response.json()).toEqual({ rows: 4 });
+      expect((await client().get('{t}a'))?.value).toBe('last');
+      expect((await client().get('{t}b'))?.value).toBe('dependent');
+    }
+  },
+);
+
 it('replaces keys that differ only in their kind of expiry', async () => {
   const kinds = [{}, { ttl: 600 }, { with: '{t}a' }, { with: '{t}b' }];
   await overHttp(['{t}a', '{t}b'].map((key) => ({ key, value: '' })));

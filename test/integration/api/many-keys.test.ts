@@ -384,6 +384,15 @@ describe('the retry of a batch that writes a key several times', () => {
     }
   });
 
+  it('does not apply a put whose owner was missing in the first attempt', async () => {
+    const operations = [{ ...put('{t}a', 'first'), with: '{t}owner' }, put('{t}a', 'last')];
+    const headers = { 'Idempotency-Key': 'no-owner' };
+    expect((await results(operations, headers)).statuses).toEqual([412, 201]);
+    await results([put('{t}owner')]);
+    expect((await results(operations, headers)).statuses).toEqual([412, 201]);
+    expect((await results([{ op: 'get', key: '{t}a' }])).all[0]?.value).toBe('last');
+  });
+
   it('keeps their order after a failure', async () => {
     const operations = ['first', 'last'].map((value) => ({ op: 'put', key: 'a', value }));
     jest
