@@ -1,8 +1,8 @@
-/** A server that answers everything alike. */
+/** An HTTP server that gives the same response to every request. */
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 
-/** Without a code it is no answer of a store. */
+/** Starts the server. It responds with a problem document, or with a non-Kvorum HTML page if `code` is ''. */
 export async function answering(status: number, code: string): Promise<{ url: string; close: () => void }> {
   const server = createServer((request, response) => {
     request.resume().on('end', () => {

@@ -1,4 +1,4 @@
-/** Runs `kvorum` as a shell does. */
+/** Runs the `kvorum` CLI as a child process and collects its output. */
 import { spawn } from 'node:child_process';
 import type { ChildProcess } from 'node:child_process';
 import { constants } from 'node:os';
@@ -7,17 +7,17 @@ import path from 'node:path';
 export const program = path.resolve(import.meta.dirname, '../../cli/main.js');
 
 export interface Ended {
-  /** As a shell tells it: 128 and the number of the signal, if one ended it. */
+  /** The exit code as a shell reports it: 128 plus the signal number if a signal terminated the process. */
   code: number;
   stdout: Buffer;
   stderr: string;
 }
 
 export interface Surroundings {
-  /** Piped in; without it stdin is `/dev/null`. */
+  /** Data piped to stdin. If omitted, stdin is `/dev/null`. */
   input?: string | Uint8Array;
   environment?: Record<string, string>;
-  /** Called at once, to interrupt it. */
+  /** Called right after the spawn, so that a test can interrupt the process. */
   started?: (child: ChildProcess) => void;
 }
 
@@ -28,7 +28,7 @@ export function kvorum(words: readonly string[], surroundings: Surroundings = {}
     env: { ...process.env, KVORUM_URL: '', KVORUM_TOKEN: '', ...environment },
   });
   started?.(child);
-  // It may end without having read it.
+  // The process may exit without reading its input.
   child.stdin?.on('error', () => undefined).end(input);
   const stdout: Buffer[] = [];
   let stderr = '';

@@ -1,4 +1,7 @@
-/** An API server with stores, whose workers' pods listen on this machine, and a kubeconfig that names it. */
+/**
+ * A fake Kubernetes API server and its kubeconfig. It lists clusters whose worker pods forward to local
+ * ports.
+ */
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
@@ -9,7 +12,7 @@ import type { HttpFace } from '../support/fake-api/http-face.js';
 import { servePortForwards } from '../support/fake-api/port-forwards.js';
 import type { Forwarding } from '../support/fake-api/port-forwards.js';
 
-/** The stores of each namespace. One has no pods yet. */
+/** The clusters in each namespace. Some have no pods. */
 const stores = { default: ['kv'], two: ['first', 'second'], starting: ['kv'] };
 const storesWithPods = { default: 'kv', two: 'second' };
 const spec = {
@@ -42,7 +45,7 @@ export class FakeKubernetes {
     writeFileSync(this.kubeconfig, face.config.exportConfig());
   }
 
-  /** `portOf`: where the workers of every store listen. */
+  /** Starts the server. `portOf` returns the local port of a worker, which is the same for all clusters. */
   static async start(portOf: (ordinal: number) => number): Promise<FakeKubernetes> {
     return new FakeKubernetes(await serveFakeApi(apiWithStores()), portOf);
   }
@@ -52,12 +55,12 @@ export class FakeKubernetes {
     this.endConnections(pod);
   }
 
-  /** Another has taken its place. */
+  /** Recreates a deleted pod. */
   replacePod(pod: string): void {
     this.deleted.delete(pod);
   }
 
-  /** All pods are there again, and everybody may connect. */
+  /** Restores all pods and clears all port-forward faults. */
   putRight(): void {
     this.deleted.clear();
     Object.assign(this.forwarding, { isCut: undefined, refusal: undefined });

@@ -21,8 +21,8 @@ function statusOf(
   };
 }
 
-describe('of a status', () => {
-  it('nothing is found where all is well, or settles by itself', () => {
+describe('status findings', () => {
+  it('reports nothing when the cluster is healthy or recovering automatically', () => {
     expect(statusFindings(statusOf({}, worker('worker-1')))).toEqual([]);
     expect(statusFindings(statusOf({ underReplicated: 3, settling: 3 }, worker('worker-1')))).toEqual([]);
   });
@@ -35,7 +35,7 @@ describe('of a status', () => {
       fails: '2 of 8 partitions can be neither',
     },
     { partitions: { underReplicated: 5 }, usable: true, fails: '5 of 8 partitions lack a copy' },
-  ])('the worst is told: $fails', ({ partitions, usable, fails }) => {
+  ])('reports the most severe problem: $fails', ({ partitions, usable, fails }) => {
     const status = statusOf(partitions, worker('worker-1'), worker('worker-2', 'lost'));
     expect(isUsable(status)).toBe(usable);
     expect(statusFindings(status)).toEqual([
@@ -47,12 +47,12 @@ describe('of a status', () => {
     ]);
   });
 
-  it('pods are looked at with kubectl', () => {
+  it('suggests kubectl for a worker that runs in a pod', () => {
     const status = statusOf({ withoutQuorum: 8 }, worker('kv-worker-1', 'unreachable'));
     expect(statusFindings(status)).toMatchObject([{ next: 'kubectl describe pod kv-worker-1' }]);
   });
 
-  it('few copies and full disks are told although every key can be read', () => {
+  it('reports a low replication factor and full disks even if every key is readable', () => {
     const status = statusOf({ fewCopies: 8 }, worker('worker-1', 'ready', true));
     expect(statusFindings(status).map(({ next }) => next)).toEqual([
       expect.stringMatching(/^kvorum start /),
@@ -61,13 +61,13 @@ describe('of a status', () => {
   });
 });
 
-describe('of a key', () => {
+describe('explain findings', () => {
   const explained = (safe: boolean, ...reachable: boolean[]): ExplainView => ({
     ...{ key: 'key', partition: 5, primary: 'worker-1', learners: [], quorum: 2, safe, seenBy: 'worker-1' },
     voters: reachable.map((isThere, index) => ({ id: `worker-${index + 1}`, reachable: isThere })),
   });
 
-  it('it is told whether it can be written, and who is missing', () => {
+  it('reports whether a key is writable and which voters are unreachable', () => {
     expect(explainFindings(explained(true, true, true, true))).toEqual([]);
     const one = explained(false, true, false, true);
     expect(isWritable(one)).toBe(true);

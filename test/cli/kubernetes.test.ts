@@ -1,4 +1,6 @@
-/** `kvorum --kube` and `kubectl kvorum`, against an API server that forwards to a store on this machine. */
+/**
+ * Tests `kvorum --kube` and `kubectl kvorum` against a fake API server that forwards to a local worker API.
+ */
 import { readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { afterAll, beforeAll, beforeEach, describe, expect, it, jest } from '@jest/globals';
@@ -18,7 +20,7 @@ let kubernetes: FakeKubernetes;
 let store: RunningApi;
 
 beforeAll(async () => {
-  // As a worker in a pod: at its loopback address it answers to no other name.
+  // Like a worker in a pod, accept only loopback host names on the loopback address.
   store = await new RunningApi({}, { allowedHosts: [] }).start();
   kubernetes = await FakeKubernetes.start(() => store.port);
   process.env.KUBECONFIG = kubernetes.kubeconfig;
@@ -26,7 +28,7 @@ beforeAll(async () => {
 
 afterAll(async () => {
   delete process.env.KUBECONFIG;
-  // Its connections through the other one end with it.
+  // Stopping the worker API first closes the connections forwarded to it.
   await store.stop();
   await kubernetes.stop();
 });
@@ -34,19 +36,19 @@ afterAll(async () => {
 beforeEach(() => kubernetes.putRight());
 
 function run(words: readonly string[], surroundings: Surroundings = {}): Promise<Ended> {
-  // A store that is near must not be taken for it.
+  // The CLI must not fall back to a local cluster.
   const environment = { KVORUM_URL: 'http://127.0.0.1:1', ...surroundings.environment };
   return kvorum(['--kube', ...words], { ...surroundings, environment });
 }
 
-describe('a store in Kubernetes', () => {
+describe('a cluster in Kubernetes', () => {
   it.each(keyCases.map((one, number) => ({ ...one, number })))('$name', async ({ number, ...one }) => {
     const { endpoints, fetch } = await findStore({}, 10_000);
     expect(endpoints.length).toBe(3);
     await expect(runCase(one, connect(endpoints, { fetch }), number)).resolves.toBeUndefined();
   });
 
-  it('applies a write once whose pod dies before it answers', async () => {
+  it('applies a write once if the pod dies before responding', async () => {
     const deaths: string[] = [];
     kubernetes.forwarding.isCut = (pod) => {
       if (deaths.length > 0) return false;
@@ -72,19 +74,19 @@ describe('a store in Kubernetes', () => {
     });
   });
 
-  it('passes on what is larger than any buffer on the way', async () => {
+  it('transfers a value larger than any buffer on the path', async () => {
     const large = Buffer.alloc(2 ** 20, 'kvorum');
     expect((await run(['put', 'large'], { input: large })).code).toBe(0);
     expect((await run(['get', 'large'])).stdout.equals(large)).toBe(true);
   });
 
-  it('says what a worker sees, and what to type next for that store', async () => {
+  it('prints the status from a worker and suggests a next command for the same cluster', async () => {
     const { code, stdout } = await run(['status', '-n', 'two', '--cluster', 'second']);
     expect(code).toBe(0);
     expect(stdout.toString()).toContain('next:   kvorum --kube --namespace two --cluster second status\n');
   });
 
-  it('is shown with its data at one address, whichever pods there are', async () => {
+  it('keeps serving the web UI at one address while pods are deleted', async () => {
     const ask = await openPages(await startPages(['--kube']));
     expect(await (await ask('/ui/')).text()).toContain('page/data/main.js');
     for (const pod of ['kv-worker-0', 'kv-worker-1']) kubernetes.deletePod(pod);
@@ -92,7 +94,7 @@ describe('a store in Kubernetes', () => {
     await endPages();
   });
 
-  it('is never guessed, and never mistaken for a key that is absent', async () => {
+  it('is never guessed, and a failed lookup is not reported as a missing key', async () => {
     const endings = {
       'get absent': 1,
       'get key -n two': 2,
@@ -111,7 +113,7 @@ describe('a store in Kubernetes', () => {
     expect(near).toMatchObject({ code: 2, stderr: expect.stringContaining('--kube') });
   });
 
-  it('ends with 4 where the API server allows no port-forward, and with 3 where nothing answers', async () => {
+  it('exits with 4 if port-forwarding is forbidden, and with 3 if the cluster is unreachable', async () => {
     const { forwarding, folder, kubeconfig } = kubernetes;
     forwarding.refusal = 403;
     expect(await run(['put', 'key', 'value'])).toMatchObject({
@@ -127,18 +129,18 @@ describe('a store in Kubernetes', () => {
 });
 
 describe('the command line', () => {
-  it('looks for the workers by the labels that the operator gives them', () => {
+  it('selects workers by the labels that the operator sets', () => {
     expect(selectorOf('kv').split(',').sort()).toEqual(selectorText(workerSelector('kv')).split(',').sort());
   });
 
-  it('aims the next command at the same store', () => {
+  it('targets the suggested next command at the same cluster', () => {
     const options = { context: 'there', cluster: 'kv' };
     expect(typedFor(options, 'kvorum status')).toBe('kvorum --kube --context there --cluster kv status');
     expect(typedFor(options, 'kubectl describe pod x')).toBe('kubectl --context there describe pod x');
     expect(typedFor(options, 'df -h')).toBe('df -h');
   });
 
-  it('completes words for kubectl', async () => {
+  it('provides shell completion for kubectl', async () => {
     const fitting = async (...typed: string[]) =>
       (await kvorum(['__complete', '--', ...typed])).stdout.toString();
     expect(await fitting('g')).toBe('get\n:4\n');

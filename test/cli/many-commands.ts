@@ -1,7 +1,7 @@
 /**
- * A program that runs many commands in one process, where each of its own would take half a second of the
- * processor. It gets them as a message, and tells in another with which code each would have ended. What they
- * write to stdout is all that it writes there.
+ * A helper process that runs many CLI commands, avoiding half a second of startup CPU time for each. It
+ * receives the commands in an IPC message and replies with their exit codes. Its stdout contains only their
+ * output.
  */
 import { endingOf, exitCodes } from '../../cli/exit-codes.js';
 import { createProgram } from '../../cli/program.js';

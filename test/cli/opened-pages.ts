@@ -1,11 +1,11 @@
-/** `kvorum ui` as a person uses it: it runs, and a browser has opened its address. */
+/** Helpers that start `kvorum ui` and open its URL as a browser would. */
 import type { ChildProcess } from 'node:child_process';
 import { kvorum } from './command.js';
 import type { Ended } from './command.js';
 
 const running: { child: ChildProcess; ended: Promise<Ended> }[] = [];
 
-/** Those that were started here. */
+/** Stops all processes started by `startPages`. */
 export async function endPages(): Promise<void> {
   for (const { child, ended } of running.splice(0)) {
     child.kill('SIGTERM');
@@ -13,7 +13,7 @@ export async function endPages(): Promise<void> {
   }
 }
 
-/** Resolves to the address that it writes. */
+/** Starts `kvorum ui` and resolves to the URL that it prints. */
 export function startPages(
   words: readonly string[],
   environment: Record<string, string> = {},
@@ -32,7 +32,7 @@ export function startPages(
 
 type PageRequest = Omit<RequestInit, 'headers'> & { headers?: Record<string, string> };
 
-/** As a browser does that opens the address. */
+/** Opens the URL and returns a fetch function that sends the session cookie. */
 export async function openPages(address: string) {
   const reply = await fetch(address, { redirect: 'manual' });
   const cookie = (reply.headers.get('set-cookie') ?? '').split(';')[0] ?? '';

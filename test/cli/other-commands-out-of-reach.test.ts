@@ -1,4 +1,4 @@
-/** What `out-of-reach.test.ts` says of some commands is true of all that ask a store. */
+/** Extends the exit code checks of `out-of-reach.test.ts` to all other commands that contact a cluster. */
 import { fork, spawnSync } from 'node:child_process';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
@@ -25,9 +25,12 @@ type Place = 'nobody' | 'unauthorized' | 'malformed' | 'no quorum' | 'no store' 
 
 interface Asking {
   words: string[];
-  /** With what it ends where there is no whole answer: some ask whether a store is there, and then write. */
+  /**
+   * The exit code if no complete response arrives. Some writing commands probe the cluster first, and exit
+   * with 3.
+   */
   unsure: 3 | 5;
-  /** Where it goes on, as `docs/command_line.md` says. */
+  /** Failures after which the command keeps running, as documented in the CLI reference. */
   goesOn?: Place[];
 }
 
@@ -56,7 +59,7 @@ const commands: Asking[] = [
   { words: ['restore', '', '--from', backups], unsure: 3 },
 ];
 
-/** The address of each place, and with what a command ends there. */
+/** The URL and expected exit code for each kind of failure. */
 const places = new Map<Place, { url: string; ending: number | 'unsure' }>();
 
 beforeAll(async () => {
@@ -87,7 +90,7 @@ afterAll(() => {
   rmSync(folder, { recursive: true, force: true });
 });
 
-it('every command that asks a store ends by what came of it, and writes no data', async () => {
+it('every command exits with the code for its failure and prints nothing to stdout', async () => {
   const runs = commands.flatMap(({ words, unsure, goesOn = [] }) =>
     [...places].flatMap(([place, { url, ending }]) => {
       if (goesOn.includes(place)) return [];
@@ -104,7 +107,7 @@ it('every command that asks a store ends by what came of it, and writes no data'
   expect(stdout).toBe('');
 });
 
-it('`work --until-empty` does not say that nothing was done where the store goes after a job', async () => {
+it('`work --until-empty` exits with 5 if the cluster becomes unavailable after a job', async () => {
   const store = new MemoryStore();
   await append(connect('http://store', { fetch: store.fetch }), '{queue}/', 'job');
   let isDone = false;
@@ -136,7 +139,7 @@ it('`work --until-empty` does not say that nothing was done where the store goes
   expect(isDone).toBe(true);
 });
 
-/** One process runs them all. */
+/** Runs all commands in one child process and returns their exit codes. */
 function codesOf(lines: Commands): Promise<{ codes: number[]; stdout: string }> {
   const child = fork(path.join(import.meta.dirname, 'many-commands.js'), [], {
     stdio: ['ignore', 'pipe', 'ignore', 'ipc'],

@@ -1,6 +1,6 @@
 /**
- * A store that cannot be asked never looks like one without the key: five commands against each way in which
- * a store can fail to answer. All others are in `other-commands-out-of-reach.test.ts`.
+ * Tests that an unreachable cluster is never mistaken for a missing key, by running five commands against
+ * each kind of failure. `other-commands-out-of-reach.test.ts` covers the remaining commands.
  */
 import { afterEach, describe, expect, it, jest } from '@jest/globals';
 import { hostileServer, manners } from '../client/hostile-server.js';
@@ -10,7 +10,7 @@ import { kvorum } from './command.js';
 
 jest.setTimeout(240_000);
 
-/** With what it ends where nothing was applied, and where that is not known. */
+/** The commands under test. `unsure` is the exit code when the outcome is unknown. */
 const commands = {
   get: { words: ['get', 'key'], unsure: 3 },
   put: { words: ['put', 'key', 'value'], unsure: 5 },
@@ -39,17 +39,17 @@ const answers = [
   { status: 507, code: 'disk-full', ending: 3 },
   { status: 400, code: 'malformed-key', ending: 2 },
   { status: 404, code: 'unknown-path', ending: 2 },
-  // Of a proxy.
+  // Responses from a proxy.
   { status: 404, code: '', ending: 3 },
   { status: 200, code: '', ending: 'unsure' },
 ] as const;
 
-// Who is cut off by its time limit in the middle of an attempt does not know what came of it: on a busy
-// machine that may happen to a command that is refused again and again.
+// A command that times out during an attempt reports an unknown outcome. On a busy host, this can happen even
+// though every attempt is rejected.
 jest.retryTimes(2, { logErrorsBeforeRetry: true });
 
 describe.each(Object.entries(commands))('kvorum %s', (_name, { words, unsure }) => {
-  /** The exit code; nothing may have been written that could be taken for data. */
+  /** Returns the exit code, and checks that nothing was written to stdout. */
   async function codeAt(endpoint: string, timeout = '3s'): Promise<number> {
     const { code, stdout, stderr } = await kvorum([...words, '--endpoint', endpoint, '--timeout', timeout]);
     expect(stdout.toString()).toBe('');
@@ -57,7 +57,7 @@ describe.each(Object.entries(commands))('kvorum %s', (_name, { words, unsure }) 
     return code;
   }
 
-  it(`ends with 3 where nobody listens, and with ${unsure} where no whole answer comes`, async () => {
+  it(`exits with 3 if the connection is refused, and with ${unsure} if no complete response arrives`, async () => {
     const { url, close } = await hostile('is silent');
     close();
     const names = Object.keys(manners) as (keyof typeof manners)[];
@@ -67,13 +67,13 @@ describe.each(Object.entries(commands))('kvorum %s', (_name, { words, unsure }) 
     expect(silent).toEqual(names.map((name) => [name, unsure]));
   });
 
-  it('ends with 2 where the request cannot be sent', async () => {
+  it('exits with 2 if the request cannot be sent', async () => {
     const addresses = ['localhost:74011', 'localhost:6000', 'ftp://store'];
     expect(await Promise.all(addresses.map((address) => codeAt(address)))).toEqual([2, 2, 2]);
     expect((await kvorum(words, { environment: { KVORUM_TOKEN: 'clé' } })).code).toBe(2);
   });
 
-  it('ends by what the answer says', async () => {
+  it('maps each error response to its exit code', async () => {
     const found = answers.map(async ({ status, code }) => {
       const { url, close } = await answering(status, code);
       closers.push(close);
@@ -89,7 +89,7 @@ describe('Ctrl-C', () => {
     { name: 'get', said: '' },
     { name: 'put', said: 'the write may have been applied' },
     { name: 'rm', said: 'the write may have been applied' },
-  ] as const)('ends $name with 130, also for the script around it', async ({ name, said }) => {
+  ] as const)('terminates $name with exit status 130', async ({ name, said }) => {
     const { url, requests } = await hostile('is silent');
     const { code, stderr } = await kvorum([...commands[name].words, '--endpoint', url], {
       started(child) {

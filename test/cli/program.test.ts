@@ -23,7 +23,7 @@ describe('kvorum', () => {
     expect(completed('kvorum', 'start', '--work')).toBe('--workers');
   });
 
-  it('does not take a part of a value for the whole where there is no room for it', async () => {
+  it('exits with 3 if a value cannot be written to stdout completely', async () => {
     const value = Buffer.alloc(2 ** 20, 'kvorum');
     const store = createServer((_request, response) => response.writeHead(200, { ETag: '"1-1"' }).end(value));
     await new Promise<void>((resolve) => store.listen(0, '127.0.0.1', resolve));
@@ -42,7 +42,7 @@ describe('kvorum', () => {
       expect(await codeOf(`${command} > whole`)).toBe(0);
       expect(readFileSync(path.join(folder, 'whole')).equals(value)).toBe(true);
       expect(await codeOf(`ulimit -f 100; ${command} > part`)).toBe(3);
-      // Whoever reads has seen enough: that is no failure.
+      // A reader that closes the pipe early is not a failure.
       expect(await codeOf(`set -o pipefail; ${command} | head -c 10`)).toBe(0);
     } finally {
       store.close().closeAllConnections();
@@ -50,7 +50,7 @@ describe('kvorum', () => {
     }
   });
 
-  it('starts what `npm start` does, with the same options', async () => {
+  it('`start` runs the same launcher as `npm start`, with the same options', async () => {
     const own = await kvorum(['start', '--help']);
     expect(own.code).toBe(0);
     expect(own.stdout.toString()).toContain('--workers');

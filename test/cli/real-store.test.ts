@@ -1,4 +1,4 @@
-/** `kvorum` and real worker processes. */
+/** Tests the `kvorum` CLI against real worker processes. */
 import { spawnSync } from 'node:child_process';
 import type { ChildProcess } from 'node:child_process';
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -21,7 +21,7 @@ jest.setTimeout(240_000);
 const allBytes = Uint8Array.from({ length: 256 }, (_, index) => index);
 const folder = mkdtempSync(path.join(tmpdir(), 'kvorum-command-'));
 let cluster: ProcessCluster;
-/** For what a test needs and does not try: a process takes a hundred times as long. */
+/** Client for setup and assertions. Spawning the CLI for those would be about a hundred times slower. */
 let store: Collection<string>;
 
 beforeAll(async () => {
@@ -47,13 +47,13 @@ async function versionOf(key: string): Promise<string> {
   return (await store.collection('', bytes).get(key))?.version ?? '';
 }
 
-/** Of commands that do not matter to each other. */
+/** Runs independent commands concurrently and returns their exit codes. */
 function codesOf(...lines: string[][]): Promise<number[]> {
   return Promise.all(lines.map((words) => codeOf(...words)));
 }
 
 describe('kvorum', () => {
-  it('says by its exit code whether a key is there and a condition holds', async () => {
+  it('reports through its exit code whether a key exists and a precondition is met', async () => {
     expect(await codesOf(['get', 'lock'], ['rm', 'lock'])).toEqual([1, 1]);
     expect(await codeOf('put', 'lock', 'mine', '--if-absent')).toBe(0);
     expect(await codeOf('put', 'lock', 'yours', '--if-absent')).toBe(1);
@@ -66,7 +66,7 @@ describe('kvorum', () => {
     expect(await store.get('lock')).toBeUndefined();
   });
 
-  it('keeps values byte for byte, from an argument, stdin and a file', async () => {
+  it('preserves values byte for byte from an argument, stdin and a file', async () => {
     const file = path.join(folder, 'value');
     writeFileSync(file, allBytes);
     expect((await run(['put', 'blob', '-'], { input: allBytes })).code).toBe(0);
@@ -87,7 +87,7 @@ describe('kvorum', () => {
     expect(await run(['get', 'empty'])).toMatchObject({ code: 0, stdout: Buffer.alloc(0), stderr: '' });
   });
 
-  it('keeps the media type, which follows from where the value came from', async () => {
+  it('stores a content type that depends on the source of the value', async () => {
     const typeOf = async (key: string) =>
       (await fetch(`${cluster.workerUrl(1)}/v1/kv/${key}`)).headers.get('content-type');
     await run(['put', 'typed', 'text']);
@@ -98,7 +98,7 @@ describe('kvorum', () => {
     expect(await typeOf('typed')).toBe('application/json');
   });
 
-  it('reaches keys as they are written', async () => {
+  it('does not normalize keys with special characters', async () => {
     const keys = ['.', '..', 'a/../b', 'a//b', '%2F', 'é', '{tag}:x', 'a b+c?d#e'];
     const reach = async (key: string) => {
       expect(await codeOf('put', key, `value of ${key}`)).toBe(0);
@@ -109,7 +109,7 @@ describe('kvorum', () => {
     expect(found).toMatchObject(keys.map((key) => ({ key, value: `value of ${key}` })));
   });
 
-  it('lists, counts and writes together, and says no where a condition does not hold', async () => {
+  it('lists, increments and runs transactions, and exits with 1 if a condition fails', async () => {
     const textOf = async (...words: string[]) => (await run(words)).stdout.toString();
     for (const key of ['list/a', 'list/b/1', 'list/b/2']) await store.put(key, 'value');
     const lists = await Promise.all([textOf('ls', 'list/'), textOf('ls', '-r', 'list/b')]);
@@ -125,7 +125,7 @@ describe('kvorum', () => {
     expect((await run(['txn', '-'], { input })).code).toBe(1);
   });
 
-  it('stores nothing of half a file, and tells where the store differs from one', async () => {
+  it('rejects a truncated import file, and detects differences between a file and the cluster', async () => {
     await store.put('file/text', 'été');
     await store.collection('file/', bytes).put('bytes', allBytes);
     const { stdout } = await run(['export', 'file/']);
@@ -142,7 +142,7 @@ describe('kvorum', () => {
     expect((await store.collection('file/', bytes).get('bytes'))?.value).toEqual(allBytes);
   });
 
-  it('runs a command under a lock, and ends with its code', async () => {
+  it('runs a command under a lock and exits with its exit code', async () => {
     const script = `test -n "$KVORUM_LOCK_TOKEN" && exit 7`;
     expect(await codeOf('lock', 'job', '--', 'sh', '-c', script)).toBe(7);
     expect(await codeOf('lock', 'job', '--', 'no-such-command')).toBe(2);
@@ -153,7 +153,7 @@ describe('kvorum', () => {
     expect(await holding).toBe(5);
   });
 
-  it('runs a command for each job of a queue, and again where it failed', async () => {
+  it('runs a command for each job in a queue and retries failed jobs', async () => {
     const jobs = ['a', 'b'];
     for (const job of jobs)
       expect((await run(['append', '{cli}/', job])).stdout.toString()).toMatch(/^\{cli\}\/\d{16}\.\w+\n$/);
@@ -187,7 +187,7 @@ describe('kvorum', () => {
     expect((await store.get(key))?.value).toBe('poison');
   });
 
-  it('keeps a folder equal to keys, and runs a command after each change', async () => {
+  it('syncs keys to a directory and runs a command after each change', async () => {
     const kept = path.join(folder, 'kept');
     const log = path.join(folder, 'changes');
     await store.put('kept/a', '1');
@@ -213,14 +213,14 @@ describe('kvorum', () => {
     expect(await codeOf('watch', 'kept/', '--into', folder)).toBe(2);
   });
 
-  it('deletes all that begins alike, and never everything', async () => {
+  it('deletes all keys with a prefix, but rejects an empty prefix', async () => {
     for (const key of ['tmp/1', 'tmp/2', 'tm']) await store.put(key, 'x');
     expect((await run(['rm', '-r', 'tmp/'])).stdout.toString()).toBe('2\n');
     expect(await codesOf(['rm', '-r', 'tmp/'], ['rm', '-r', ''])).toEqual([1, 2]);
     expect(await store.get('tm')).toBeDefined();
   });
 
-  it('takes back what the store has forgotten, from the archive of its log', async () => {
+  it('restores a compacted version from the log archive', async () => {
     const logged = new LoggedTable(1e6);
     try {
       for (const value of ['old', 'wrong']) logged.source.write(0, { key: 'archived', value });
@@ -250,13 +250,13 @@ describe('kvorum', () => {
     }
   });
 
-  it('does what its page says, as pasted', () => {
+  it('runs the examples in the CLI reference verbatim', () => {
     const page = readFileSync(path.resolve(import.meta.dirname, '../../../docs/command_line.md'), 'utf8');
     const blocks = [...page.matchAll(/```sh\n([^`]+)```/g)].map(([, block = '']) => block);
     const pasted = blocks.filter((block) => !/^(docker|kubectl)/.test(block));
     expect(pasted.length).toBeGreaterThan(3);
     mkdirSync(path.join(folder, 'notes'));
-    // As after `npm link`. What is read with jq here is the version.
+    // Put `kvorum` on the PATH as `npm link` does. The examples use jq only to extract the version.
     const links = path.join(folder, 'links');
     mkdirSync(links);
     const link = `#!/bin/sh\nexec "${process.execPath}" "${program}" "$@"\n`;
@@ -277,7 +277,7 @@ describe('kvorum', () => {
     expect(outputs.join('\n')).toContain('notes/');
   });
 
-  it('refuses with 2 what it cannot mean, and writes nothing', async () => {
+  it('exits with 2 for invalid arguments and writes nothing', async () => {
     const wrong = [
       [],
       ['get'],
@@ -295,7 +295,7 @@ describe('kvorum', () => {
       ['put', 'refused', 'value', '--if-absent', '--if-match', '1-1'],
       ['put', 'refused', 'value', '--token', 'secret'],
       ['put', 'refused', 'value', '--ttl', 'soon'],
-      // Seconds, as for the client, or milliseconds, as for settings?
+      // A TTL without a unit is ambiguous: the client uses seconds, and settings use milliseconds.
       ['put', 'refused', 'value', '--ttl', '1800'],
       ['incr', 'refused', 'much'],
       ['txn', `${folder}/nothing-there`],
@@ -323,14 +323,14 @@ describe('kvorum', () => {
     expect(loaded.filter((url) => url.includes('/launcher/'))).toEqual([]);
   });
 
-  it('imports a file and watches through Kubernetes, though their pods are deleted', async () => {
+  it('imports a file and watches through Kubernetes while pods are deleted', async () => {
     const portOf = (ordinal: number) => Number(new URL(cluster.workerUrl(ordinal)).port);
     const kubernetes = await FakeKubernetes.start(portOf);
     const environment = { KUBECONFIG: kubernetes.kubeconfig };
     const rows = 10_000;
     const file = path.join(folder, 'rows');
     writeFileSync(file, exportedRows(rows));
-    // The pod of the fourth part of an answer is deleted in the middle of it, that of the eighth, and so on.
+    // Delete the pod that is sending the 4th response chunk, then the 8th, the 16th and so on.
     let parts = 0;
     let next = 4;
     kubernetes.forwarding.isCut = (pod) => {
@@ -370,7 +370,7 @@ describe('kvorum', () => {
     }
   });
 
-  it('says what a loss has done, what that waits for, and what to type next', async () => {
+  it('reports the impact of a worker failure and suggests the next command', async () => {
     interface Told {
       workers: { id: string }[];
       findings: { next: string }[];

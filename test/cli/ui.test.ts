@@ -1,4 +1,7 @@
-/** `kvorum ui`: one address for both pages, which lets nobody in but the person who started it. */
+/**
+ * Tests `kvorum ui`, which serves the web UI and the status page at one address, only to the user who started
+ * it.
+ */
 import { afterAll, afterEach, beforeAll, expect, it, jest } from '@jest/globals';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
@@ -15,7 +18,7 @@ beforeAll(async () => {
 afterAll(() => store.stop());
 afterEach(endPages);
 
-it('shows the data of a store, and passes on what is written', async () => {
+it('serves the web UI and proxies reads and writes', async () => {
   const address = await startPages(['--endpoint', `http://127.0.0.1:1,${store.url('')}`]);
   const ask = await openPages(address);
   const page = await ask('/ui/');
@@ -26,12 +29,12 @@ it('shows the data of a store, and passes on what is written', async () => {
   const found = await ask('/v1/kv?key=a/../b');
   expect([await found.text(), found.headers.get('content-type')]).toEqual(['kept', 'text/plain']);
   expect((await ask('/v1/kv?key=none')).status).toBe(404);
-  // Nobody said where the controller is.
+  // No controller address is configured.
   expect(await (await ask('/ui/links.json')).json()).toEqual({ livePage: null });
   expect((await ask('/')).headers.get('location')).toBe('/ui/');
 });
 
-it('finds the live page by what a worker says, unless another store is there', async () => {
+it('discovers the status page through a worker, unless it belongs to another cluster', async () => {
   const known = { ports: [1] };
   const controller = createServer((request, response) => {
     const workers = known.ports.map((port) => ({ url: `http://127.0.0.1:${port}` }));
@@ -52,7 +55,7 @@ it('finds the live page by what a worker says, unless another store is there', a
   }
 });
 
-it('lets in whoever has the address, and no page of another site', async () => {
+it('requires the secret URL and rejects cross-origin requests', async () => {
   const address = await startPages(['--endpoint', store.url('')]);
   const { origin } = new URL(address);
   expect((await fetch(`${origin}/v1/keys`)).status).toBe(403);
@@ -63,7 +66,7 @@ it('lets in whoever has the address, and no page of another site', async () => {
   expect((await ask('/v1/keys', { headers: foreign })).status).toBe(403);
 });
 
-it('ends where there is no store, as other commands do', async () => {
+it('exits with 3 if the cluster is unreachable', async () => {
   const gone = await new RunningApi().start();
   await gone.stop();
   const ended = await kvorum(['ui', '--no-open', '--endpoint', gone.url(''), '--timeout', '5s']);

@@ -1,10 +1,10 @@
-/** Runs the cases in whatever runtime loads this, against the stores that `runtimes.ts` names. */
+/** Runs the client cases in the current runtime, against a real cluster and the in-memory store. */
 import { connect } from '@kvorum/client';
 import type { Collection } from '@kvorum/client';
 import { memoryStore } from '@kvorum/client/testing';
 import { clientCases, runCase } from './cases.js';
 
-/** One line for each failure. */
+/** Returns the number of passed cases and one line per failure. */
 export async function runAllCases(url: string): Promise<{ passed: number; failures: string[] }> {
   const failures: string[] = [];
   let passed = 0;

@@ -1,6 +1,6 @@
 /**
- * What applications do with a store: one watches, one holds a lock, one counts, one does the jobs of a queue,
- * and one imports a file. What they find must be true whatever happens to the store meanwhile.
+ * Concurrent application workloads: a watcher, a lock holder, a counter, queue consumers and an import. Their
+ * guarantees must hold under any injected fault.
  */
 import {
   append,
@@ -16,9 +16,9 @@ import type { Collection } from '@kvorum/client';
 
 export interface Applications {
   store: Collection<string>;
-  /** They go on until it is done. */
+  /** Injects faults. The workloads run until it resolves. */
   harm: () => Promise<void>;
-  /** Stores keys that begin with `rows/`, and throws if it cannot. It is called again and again. */
+  /** Imports keys with the prefix `rows/`, and throws on failure. It is called repeatedly. */
   importRows: () => Promise<unknown>;
   rows: number;
 }
@@ -27,7 +27,7 @@ export interface Found {
   writes: number;
   counted: number;
   imports: number;
-  /** Empty if every promise was kept. */
+  /** The violated guarantees; empty if there are none. */
   problems: string[];
 }
 
@@ -61,7 +61,7 @@ async function repeat(isOver: () => boolean, act: () => Promise<unknown>): Promi
   return times;
 }
 
-/** A write after the other, until it is over. Resolves to `key version` of each. */
+/** Writes sequentially until `isOver` returns true. Resolves to `key version` for each write. */
 async function write(kv: Collection<string>, isOver: () => boolean): Promise<string[]> {
   const written: string[] = [];
   while (!isOver()) {
@@ -71,7 +71,7 @@ async function write(kv: Collection<string>, isOver: () => boolean): Promise<str
   return written;
 }
 
-/** All changes until the key `end` is written. */
+/** Collects all watch events until the key `end` is written. */
 async function follow(kv: Collection<string>): Promise<string[]> {
   const told: string[] = [];
   for await (const change of watch(kv, { initial: true })) {
@@ -82,7 +82,10 @@ async function follow(kv: Collection<string>): Promise<string[]> {
   return told;
 }
 
-/** By key, in order. What was written before the watch had begun is told in its last version alone. */
+/**
+ * Compares writes with watch events, per key. Of the writes before the watch started, only the last is
+ * delivered.
+ */
 function missedIn(written: readonly string[], told: readonly string[]): string[] {
   return Array.from({ length: watchedKeys }, (_, key) => key).flatMap((key) => {
     const ofKey = (line: string) => line.startsWith(`${key} `);
@@ -114,7 +117,9 @@ async function holdLock(store: Collection<string>, isOver: () => boolean): Promi
   return problems;
 }
 
-/** Several take jobs while others append them. Each is done by one at a time, and none is left undone. */
+/**
+ * Produces and consumes jobs concurrently, and checks that every job is completed, by one consumer at a time.
+ */
 async function doJobs(store: Collection<string>, isOver: () => boolean): Promise<string[]> {
   const queue = '{jobs}/';
   const problems: string[] = [];

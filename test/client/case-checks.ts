@@ -1,4 +1,4 @@
-/** What a case expects, without a test runner: the cases run in every runtime. */
+/** Assertions for the client cases. They need no test runner, so the cases can run in every runtime. */
 import type { Collection } from '@kvorum/client';
 
 export interface ClientCase {

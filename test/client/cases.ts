@@ -1,6 +1,6 @@
 /**
- * What the client promises, as plain functions: they run against a real store and the one in memory, and in
- * every runtime that the client is for. So they import nothing but the client. Each has keys of its own.
+ * Conformance cases for the client, as plain functions. They run against a real cluster and the in-memory
+ * store in every supported runtime, so they import only the client. Each case uses its own keys.
  */
 import { equal, throws } from './case-checks.js';
 import type { ClientCase } from './case-checks.js';
@@ -23,7 +23,7 @@ interface User {
   visits: number;
 }
 
-/** As a library would make it. */
+/** A Standard Schema, as a validation library would create it. */
 const userSchema: StandardSchema<unknown, User> = {
   '~standard': {
     version: 1,
@@ -36,7 +36,7 @@ const userSchema: StandardSchema<unknown, User> = {
   },
 };
 
-/** Pairs that a careless client, proxy or server takes for one. */
+/** Distinct keys that a client, proxy or server could wrongly normalize to the same key. */
 const keys = [
   ...['.', '..', 'a/../b', 'b', 'a//b', 'a/b', 'a/./b', '/', '//', '%2F', '%252F', '%', 'é', 'e\u0301', 'É'],
   ...[
@@ -202,7 +202,7 @@ const calls: ClientCase[] = [
   },
 ];
 
-/** Those that need nothing but requests for one key. */
+/** The cases that need only single-key requests. */
 export const keyCases: readonly ClientCase[] = [...values, ...conditions, ...calls];
 export const clientCases: readonly ClientCase[] = [
   ...keyCases,
@@ -211,7 +211,7 @@ export const clientCases: readonly ClientCase[] = [
   ...transferCases,
 ];
 
-/** Each with keys of its own, so that they can run at once, and again on the same store. */
+/** Runs a case under a unique prefix, so that cases can run concurrently and repeatedly on one cluster. */
 export function runCase({ run }: ClientCase, kv: Collection<string>, number: number): Promise<void> {
   return run(kv.collection(`case ${number} ${Math.random()}/`));
 }

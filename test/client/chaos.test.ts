@@ -1,6 +1,6 @@
 /**
- * What the client reports is true also when requests and answers are lost, and when requests arrive long
- * after their call has ended: at the store, each write is seen as often as its caller was told.
+ * Tests that the client reports write outcomes correctly when requests and responses are lost, or requests
+ * arrive long after their call has returned.
  */
 import { describe, expect, it } from '@jest/globals';
 import { connect, KvorumError } from '@kvorum/client';
@@ -12,9 +12,9 @@ const callsEach = 8;
 const keys = 4;
 const lateMsMax = 300;
 
-/** A network to a store in memory, which notes what was applied there. */
+/** A lossy network to an in-memory store that records which writes were applied. */
 class UnreliableNetwork {
-  /** By the name of the write, how often it was applied. */
+  /** The number of times each write was applied, by idempotency key. */
   readonly applied = new Map<string, number>();
   private readonly versions = new Set<string>();
   private readonly store = new MemoryStore();
@@ -43,7 +43,7 @@ class UnreliableNetwork {
   private async deliver(...[url, init]: Parameters<Fetch>): ReturnType<Fetch> {
     const reply = await this.store.fetch(url, init);
     const version = reply.headers.get('etag') ?? reply.headers.get('kvorum-version');
-    // A repeated write gets the version of the first, which is known then.
+    // A retry returns the version of the first attempt, which is already recorded.
     if (init.method !== 'GET' && reply.status < 300 && version !== null && !this.versions.has(version)) {
       this.versions.add(version);
       const name = init.headers['Idempotency-Key'] ?? '';
@@ -55,7 +55,7 @@ class UnreliableNetwork {
 
 type Told = Applied | 'once';
 
-/** One call of any kind, and what its caller was told. */
+/** Makes a random write, and returns its idempotency key and reported outcome. */
 async function anyCall(fetch: Fetch): Promise<{ name: string; told: Told }> {
   let name = '';
   const kv = connect('http://store', {
@@ -81,8 +81,8 @@ async function anyCall(fetch: Fetch): Promise<{ name: string; told: Told }> {
   }
 }
 
-describe('over a network that loses and delays', () => {
-  it('what a caller is told of its write is what happened to it', async () => {
+describe('on a network that drops and delays messages', () => {
+  it('the reported outcome of a write matches how often it was applied', async () => {
     const network = new UnreliableNetwork();
     const calls: { name: string; told: Told }[] = [];
     const call = async () => {
@@ -95,7 +95,7 @@ describe('over a network that loses and delays', () => {
     expect(told('once').filter((one) => times(one) !== 1)).toEqual([]);
     expect(told('nothing').filter((one) => times(one) !== 0)).toEqual([]);
     expect(told('unknown').filter((one) => times(one) > 1)).toEqual([]);
-    // All three were seen, and some that may have been applied were.
+    // All three outcomes occurred, and some writes with an unknown outcome were applied.
     expect(Math.min(told('once').length, told('nothing').length, told('unknown').length)).toBeGreaterThan(10);
     expect(told('unknown').some((one) => times(one) === 1)).toBe(true);
   });

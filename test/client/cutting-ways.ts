@@ -1,15 +1,15 @@
 /**
- * A way to each worker on which the answers to a watch break off: the first before its first byte, and each
- * one a byte later than the one before. What the client asks again then comes whole.
+ * TCP proxies, one per worker, that truncate watch responses: the first before its first byte, and each
+ * following one a byte later. The response to the client's retry is passed through intact.
  */
 import { connect, createServer } from 'node:net';
 import type { AddressInfo, Server, Socket } from 'node:net';
 
 export class CuttingWays {
   urls: string[] = [];
-  /** So many answers broke off. */
+  /** The number of responses truncated so far. */
   cuts = 0;
-  /** An answer was whole before it broke off: every byte has had its turn. */
+  /** Whether a response was complete before its cut, which means that every offset has been tested. */
   isOver = false;
   private state: 'whole' | 'toBeCut' | 'cut' = 'whole';
   private cutAt = -1;
@@ -52,7 +52,9 @@ export class CuttingWays {
     });
   }
 
-  /** Of the answer to a question that comes now. A client whose answer was not whole asks another worker. */
+  /**
+   * Returns how many bytes of the next response to forward. After a truncated one, a client switches workers.
+   */
   private bytesOfNext(way: number): number {
     if (this.state === 'toBeCut' || (this.state === 'cut' && way === this.cutAt)) this.isOver = true;
     this.state = this.state === 'cut' || this.isOver ? 'whole' : 'toBeCut';

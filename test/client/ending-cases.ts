@@ -1,4 +1,4 @@
-/** What the client promises of keys that end, and of what they had before. */
+/** Client cases for key expiration, dependent keys and version history. */
 import {
   batch,
   bytes,
@@ -170,7 +170,7 @@ export const endingCases: readonly ClientCase[] = [
   {
     name: 'reads what a key had, and takes changes back',
     async run(all) {
-      // In one partition, where no two keys have a version in common.
+      // Use one partition, where versions are unique across keys.
       const kv = all.collection('{past}:');
       const first = await kv.put('greeting', 'hello');
       const second = await kv.put('greeting', 'hullo');

@@ -1,4 +1,4 @@
-/** A file as an export writes it, of keys that begin with `rows/`. */
+/** Generates an export file whose keys have the prefix `rows/`. */
 export function exportedRows(rows: number): string {
   const lines = Array.from({ length: rows }, (_, row) =>
     JSON.stringify({ key: `rows/${row}`, value: `${row}` }),

@@ -1,4 +1,4 @@
-/** Until when a lock is surely held, by the clocks of a machine. */
+/** Tests keepalive timing: how long a lock is guaranteed to be held according to the local clocks. */
 import { describe, expect, it, jest } from '@jest/globals';
 import { LockLostError, withLock } from '@kvorum/client';
 import { memoryStore } from '@kvorum/client/testing';
@@ -10,34 +10,34 @@ const after = (steadyMs: number, wallMs = steadyMs) => ({
   wallMs: since.wallMs + wallMs,
 });
 
-describe('what is held', () => {
+describe('keepalive timing', () => {
   const holding = heldSince(since, 15_000);
 
-  it('counts from the request, and ends a tenth early', () => {
+  it('measures the TTL from the request and expires 10% early', () => {
     expect(leftMs(holding, after(0))).toBe(13_500);
     expect(leftMs(holding, after(13_400))).toBe(100);
     expect(leftMs(holding, after(14_000))).toBe(0);
   });
 
-  it('ends by whichever clock has gone further: one may have stood still', () => {
+  it('uses whichever clock has advanced further, because one may have stopped', () => {
     expect(leftMs(holding, after(1_000, 13_400))).toBe(100);
     expect(leftMs(holding, after(13_400, -60_000))).toBe(100);
   });
 
-  it('is renewed after a third of its time, and soon again where that failed', () => {
+  it('renews after a third of the TTL, and retries soon after a failure', () => {
     expect(holding.renewAtMs).toBe(since.steadyMs + 5_000);
     expect(afterFailure(holding, after(6_000)).renewAtMs).toBe(since.steadyMs + 6_250);
     expect(afterFailure(heldSince(since, 300), after(200)).renewAtMs).toBe(since.steadyMs + 300);
   });
 
-  it('is looked at each second, or ten times within its time', () => {
+  it('checks every second, or ten times per TTL if that is more often', () => {
     expect(untilLookMs(holding, after(0))).toBe(1_000);
     expect(untilLookMs(holding, after(13_400))).toBe(100);
     expect(untilLookMs(heldSince(since, 2_000), after(0))).toBe(200);
   });
 });
 
-it('a lock is lost on a machine that has slept for longer than it lasts', async () => {
+it('a lock is lost if the host sleeps for longer than its TTL', async () => {
   const kv = memoryStore();
   const now = jest.spyOn(Date, 'now');
   try {

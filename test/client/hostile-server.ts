@@ -1,4 +1,4 @@
-/** Servers that do not do what they should, each in one way. */
+/** Misbehaving HTTP servers, each with one kind of fault. */
 import { createServer } from 'node:net';
 import type { AddressInfo, Socket } from 'node:net';
 
@@ -21,7 +21,7 @@ export const manners = {
 
 export interface HostileServer {
   url: string;
-  /** How many connections have sent something. */
+  /** Returns the number of connections that have sent data. */
   requests: () => number;
   close: () => void;
 }

@@ -1,11 +1,11 @@
-/** What clients have to bear: workers that are killed and come back. */
+/** Fault injection for client tests: kills workers and waits for them to restart. */
 import { eventually, sleep } from '../process/cluster.js';
 import type { ProcessCluster } from '../process/cluster.js';
 
-/** In which clients work with all of them. */
+/** Pause between kills, during which clients use all workers. */
 const betweenKillsMs = 1_000;
 
-/** One after the other, each once the one before has everything again. */
+/** Kills the workers in turn until `isOver` returns true, waiting for full replication after each kill. */
 export async function killWorkers(
   cluster: ProcessCluster,
   isOver: (kills: number) => boolean,

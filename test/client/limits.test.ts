@@ -1,6 +1,6 @@
 /**
- * Every call comes to an end, whatever the other end does, and says truly what may have been applied. A call
- * that does not end fails its test by the time limit of that.
+ * Tests that every call terminates, whatever the server does, and correctly reports whether it may have been
+ * applied. A call that hangs fails its test by timeout.
  */
 import { afterEach, describe, expect, it, jest } from '@jest/globals';
 import * as client from '@kvorum/client';
@@ -31,7 +31,7 @@ async function start(manner: keyof typeof manners): Promise<HostileServer> {
   return server;
 }
 
-/** Answers of a store in memory at all addresses but those that `instead` has an answer for. */
+/** Returns a `fetch` that uses an in-memory store, except for URLs to which `instead` responds. */
 function storeBeside(instead: (url: string) => ReturnType<Fetch> | undefined) {
   const store = new MemoryStore();
   const asked: string[] = [];
@@ -46,7 +46,7 @@ const never = () => new Promise<never>(() => undefined);
 
 const exportFile = '{"key":"key","value":"value"}\n{"end":true,"rows":1}\n';
 
-/** What is no method of a collection. */
+/** The exported functions that are not methods of a collection. */
 const functions: Record<string, (kv: Collection<string>) => Promise<unknown>> = {
   append: (kv) => client.append(kv, '{queue}/', 'job'),
   batch: (kv) => client.batch(kv, [{ op: 'put', key: 'key', value: 'value' }]),
@@ -74,11 +74,11 @@ const functions: Record<string, (kv: Collection<string>) => Promise<unknown>> = 
   watchKeys: (kv) => client.watchKeys(kv, { timeoutMs }).next(),
   withLock: (kv) => client.withLock(kv, 'key', () => 'held'),
 };
-/** They send nothing, or go on by themselves until they are told to end. */
+/** Exported functions that send no request, or that run until they are aborted. */
 const others = ['connect', 'json', 'work'];
 
 describe('a call', () => {
-  it.each(Object.keys(manners) as (keyof typeof manners)[])('ends where the server %s', async (manner) => {
+  it.each(Object.keys(manners) as (keyof typeof manners)[])('terminates if the server %s', async (manner) => {
     const { url, requests } = await start(manner);
     const kv = connect(url, { timeoutMs });
     await expect(kv.get('key')).rejects.toThrow(UnavailableError);
@@ -88,7 +88,7 @@ describe('a call', () => {
     expect(requests()).toBeGreaterThan(3);
   });
 
-  it('ends of whichever kind it is', async () => {
+  it('to any exported function terminates if the response stalls', async () => {
     const exported = Object.entries(client).filter(([, one]) => typeof one === 'function');
     const calls = exported.map(([name]) => name).filter((name) => !name.endsWith('Error'));
     expect(calls.sort()).toEqual([...Object.keys(functions), ...others].sort());
@@ -101,7 +101,7 @@ describe('a call', () => {
     expect(await Promise.all(ended)).toEqual(Object.keys(functions).map((name) => [name, true]));
   });
 
-  it('ends where nobody listens, and knows that nothing was applied', async () => {
+  it('reports that nothing was applied if the connection is refused', async () => {
     const { url, close } = await start('is silent');
     close();
     const error: unknown = await connect(url, { timeoutMs })
@@ -111,7 +111,7 @@ describe('a call', () => {
     expect(error).toMatchObject({ applied: 'nothing' });
   });
 
-  it('ends where `fetch`, or who gives the token, never does', async () => {
+  it('terminates if `fetch` or the token provider never returns', async () => {
     const stuck = connect('http://store', { timeoutMs, fetch: never });
     await expect(stuck.put('key', 'value')).rejects.toThrow(UnknownOutcomeError);
     const silent = connect('http://store', { timeoutMs, token: never });
@@ -121,7 +121,7 @@ describe('a call', () => {
     await expect(broken).rejects.toMatchObject({ applied: 'nothing', cause: new Error('no such file') });
   });
 
-  it('is refused where its limit is no time, which would be no limit', async () => {
+  it('is rejected if its timeout is invalid, rather than running without one', async () => {
     const { fetch, asked } = storeBeside(() => undefined);
     for (const wrong of [Number(undefined), -1, '5' as unknown as number]) {
       const kv = connect('http://store', { fetch });
@@ -136,7 +136,7 @@ describe('a call', () => {
     expect(asked).toEqual([]);
   });
 
-  it('that `fetch` would not send is refused, and nothing was applied', async () => {
+  it('that `fetch` cannot send is rejected, with nothing applied', async () => {
     const { fetch, asked } = storeBeside(() => undefined);
     const kv = connect('http://store', { fetch, timeoutMs });
     const calls = [
@@ -153,7 +153,7 @@ describe('a call', () => {
     await connect('http://store', { fetch, token: 'from a file\n' }).put('key', 'value');
   });
 
-  it('of a write is not repeated once the store may have forgotten its name, as after a sleep', async () => {
+  it('is not retried once its idempotency key may have expired, as after a host sleep', async () => {
     const now = jest.spyOn(Date, 'now');
     const { fetch, asked } = storeBeside(() => {
       now.mockReturnValue(performance.timeOrigin + performance.now() + 60_000);
@@ -169,7 +169,7 @@ describe('a call', () => {
     }
   });
 
-  it('ends when its signal says so', async () => {
+  it('is aborted by its signal', async () => {
     const { url, requests } = await start('is silent');
     const controller = new AbortController();
     const call = connect(url).put('key', 'value', { signal: controller.signal });
@@ -181,11 +181,11 @@ describe('a call', () => {
 });
 
 describe('with several endpoints', () => {
-  it('a call goes on elsewhere where one refuses, breaks or is dead, and stays there', async () => {
+  it('a call fails over from a broken or unresponsive endpoint, and later calls avoid it', async () => {
     for (const manner of ['closes the connection', 'is silent'] as const) {
       const { url, requests } = await start(manner);
       const { fetch, asked } = storeBeside((to) => (to.startsWith(url) ? globalThis.fetch(to) : undefined));
-      // The client begins at any of them.
+      // Each client starts at a random endpoint.
       const clients = Array.from({ length: 8 }, () => connect([url, 'http://store'], { fetch }));
       await Promise.all(clients.map((kv) => kv.put('key', 'value')));
       const before = requests();
@@ -196,7 +196,7 @@ describe('with several endpoints', () => {
     }
   });
 
-  it('a call waits where one is slow but lives', async () => {
+  it('a call waits for a slow endpoint that passes its liveness check', async () => {
     const store = new MemoryStore();
     const asked: string[] = [];
     const fetch: Fetch = async (url, init) => {

@@ -1,4 +1,6 @@
-/** What the functions beside the methods promise: many keys, watching, counters, locks and transactions. */
+/**
+ * Client cases for the standalone functions: multi-key operations, watches, counters, locks and transactions.
+ */
 import {
   batch,
   bytes,
@@ -129,7 +131,7 @@ const many: ClientCase[] = [
   },
 ];
 
-/** What a watch tells, without the versions, until `isLast` holds. */
+/** Collects watch events as text, without versions, until `isLast` returns true. */
 async function told(
   changes: AsyncIterable<Change<string>>,
   isLast: (change: Change<string>) => boolean,
@@ -234,7 +236,7 @@ const counters: ClientCase[] = [
         runs += 1;
         const state = await t.get('state');
         equal(await t.get('bill'), undefined);
-        // Another is faster, once.
+        // A concurrent write causes a conflict on the first run.
         if (runs === 1) await order.put('state', 'packed');
         t.put('state', `${state?.value}, paid`);
         t.put('bill', 'all');
@@ -269,8 +271,8 @@ const counters: ClientCase[] = [
 ];
 
 /**
- * Where the machine stands still for longer than the lock lasts, another one gets it, and its holder is told
- * before: then it is tried again.
+ * Checks that renewal keeps a lock beyond its TTL. If the host stalls for longer than the TTL, the holder
+ * must be notified before a rival acquires the lock, and the check is retried.
  */
 async function keptForLonger(kv: Collection<unknown>): Promise<void> {
   for (let attempt = 1; ; attempt += 1) {
@@ -319,7 +321,7 @@ const locks: ClientCase[] = [
       await kv.put('replaced', '2');
       await kv.put('counted', '1', { ttl: 0.5 });
       await increment(kv, 'counted');
-      // The first TTL of `replaced` would have ended before that of `counted`.
+      // The original TTL of `replaced` would have expired before that of `counted`.
       await until(() => isAbsent(kv, 'counted'));
       equal((await kv.get('replaced'))?.value, '2');
       equal((await kv.get('session'))?.value, 'ada');

@@ -1,15 +1,15 @@
-/** The store in memory keeps the same promises as a real one. */
+/** Tests that the in-memory store provides the same guarantees as a real cluster. */
 import { describe, expect, it } from '@jest/globals';
 import { connect, UnavailableError } from '@kvorum/client';
 import { memoryStore, MemoryStore } from '@kvorum/client/testing';
 import { clientCases, runCase } from './cases.js';
 
-describe('a store in memory', () => {
+describe('the in-memory store', () => {
   it.each(clientCases.map((one, number) => ({ ...one, number })))('$name', async ({ number, ...one }) => {
     await expect(runCase(one, memoryStore(), number)).resolves.toBeUndefined();
   });
 
-  it('can be made to fail, and answers a repeated write with its first answer', async () => {
+  it('supports fault injection, and returns the original result for a retried write', async () => {
     const store = new MemoryStore();
     let losses = 1;
     const kv = connect('http://memory', {

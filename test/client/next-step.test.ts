@@ -12,7 +12,7 @@ function answer(status: number, code: string, applied: 'nothing' | 'unknown' = '
   return { type: 'answer', status, code, applied, retryAfterMs: 0 };
 }
 
-/** What comes after these outcomes, one after the other. */
+/** Returns the next step after a sequence of attempt outcomes. */
 function after(call: CallState, outcomes: Outcome[], known: Partial<Facts> = {}) {
   const state = outcomes.reduce(afterAttempt, call);
   const last = outcomes.at(-1);
@@ -32,7 +32,7 @@ describe('after an attempt', () => {
   it.each([
     ['success', answer(200, 'done')],
     ['that the key is absent', absent],
-  ])('an answer of %s is returned', (_, outcome) => {
+  ])('a response reporting %s is returned', (_, outcome) => {
     expect(after(read, [outcome])).toEqual({ type: 'return' });
     expect(after(write, [outcome])).toEqual({ type: 'return' });
   });
@@ -42,17 +42,17 @@ describe('after an attempt', () => {
     ['a wrong request', answer(400, 'malformed-key')],
     ['a full disk', answer(507, 'disk-full')],
     ['a condition that does not hold', conflict],
-  ])('%s is final', (_, outcome) => {
+  ])('%s is not retried', (_, outcome) => {
     expect(after(write, [outcome])).toEqual({ type: 'fail', applied: 'nothing' });
   });
 
-  it('what passes is tried again elsewhere, but an overload is not carried to others', () => {
+  it('retries a transient error on another endpoint, but an overload on the same one', () => {
     expect(after(write, [noQuorum])).toMatchObject({ type: 'repeat', elsewhere: true, cost: 1 });
     expect(after(write, [answer(504, 'outcome-unknown', 'unknown')])).toMatchObject({ type: 'repeat' });
     expect(after(write, [overloaded])).toMatchObject({ type: 'repeat', elsewhere: false, cost: 1 });
   });
 
-  it('waits as long as the store asks for, and gives up at once where that is too long', () => {
+  it('honors Retry-After, and fails immediately if it exceeds the remaining time', () => {
     const later: Outcome = {
       type: 'answer',
       status: 503,
@@ -64,7 +64,7 @@ describe('after an attempt', () => {
     expect(after(read, [later], { remainingMs: 900 })).toEqual({ type: 'fail', applied: 'nothing' });
   });
 
-  it('does not begin a write again that would be cut short, while it is certain that nothing was applied', () => {
+  it('does not retry a write close to its timeout while nothing can have been applied', () => {
     expect(after(write, [noQuorum], { remainingMs: 4_900 })).toEqual({ type: 'fail', applied: 'nothing' });
     expect(after(write, [broken, noQuorum], { remainingMs: 4_900 })).toMatchObject({ type: 'repeat' });
     expect(after(read, [noQuorum], { remainingMs: 4_900 })).toMatchObject({ type: 'repeat' });
@@ -74,7 +74,7 @@ describe('after an attempt', () => {
     expect(after(read, [refused, refused], late)).toMatchObject({ type: 'repeat' });
   });
 
-  it('repeats at once, and for nothing, where a worker died; the next time it waits and pays', () => {
+  it('retries a broken connection immediately and for free once, then with backoff and retry budget', () => {
     expect(after(write, [broken])).toEqual({ type: 'repeat', pauseMs: 0, elsewhere: true, cost: 0 });
     expect(after(write, [broken], { credit: 0 })).toMatchObject({ type: 'repeat' });
     expect(after(write, [broken, broken])).toMatchObject({ type: 'repeat', pauseMs: 100, cost: 1 });
@@ -84,13 +84,13 @@ describe('after an attempt', () => {
     expect(after(write, [broken, broken], late)).toEqual({ type: 'fail', applied: 'unknown' });
   });
 
-  it('pays nothing for requests that were never sent, and waits up to a second between them', () => {
+  it('spends no retry budget on unsent requests, and backs off for up to a second', () => {
     const many = Array.from({ length: 30 }, () => refused);
     expect(after(write, many, { credit: 0, chance: 1 })).toMatchObject({ pauseMs: 1_000, cost: 0 });
     expect(after(write, many, { remainingMs: 0 })).toEqual({ type: 'fail', applied: 'nothing' });
   });
 
-  it('asks once for another token', () => {
+  it('refreshes the token once after a 401', () => {
     const denied = answer(401, 'unauthorized');
     expect(after(write, [denied], { mayRenewToken: true })).toMatchObject({
       type: 'repeat',
@@ -100,7 +100,7 @@ describe('after an attempt', () => {
   });
 });
 
-describe('what may have been applied, after an attempt without an answer', () => {
+describe('the reported outcome after an attempt without a response', () => {
   it.each([
     ['a condition that may hold again', conflict],
     ['an absent key, which may exist when the first attempt arrives', absent],
@@ -112,19 +112,19 @@ describe('what may have been applied, after an attempt without an answer', () =>
     expect(after(write, [refused, outcome])).not.toMatchObject({ applied: 'unknown' });
   });
 
-  it('is nothing if the condition names a version that has passed', () => {
+  it('is "nothing" if the precondition requires a superseded version', () => {
     const call = { ...write, namesVersion: true };
     expect(after(call, [broken, conflict])).toEqual({ type: 'fail', applied: 'nothing' });
   });
 
-  it('is nothing for a read', () => {
+  it('is "nothing" for a read', () => {
     expect(after(read, [broken, silent], { remainingMs: 0 })).toEqual({ type: 'fail', applied: 'nothing' });
     expect(after(read, [broken, absent])).toEqual({ type: 'return' });
   });
 });
 
 describe('a client', () => {
-  it('has ten retries, and earns one per ten requests and one per second', () => {
+  it('has a budget of ten retries, refilled by one per ten requests and one per second', () => {
     const budget = new RetryBudget();
     for (let request = 0; request < 1_000; request += 1) budget.recordRequest();
     expect(budget.available(0)).toBe(10);
@@ -136,7 +136,7 @@ describe('a client', () => {
     expect(budget.available(60_000)).toBe(10);
   });
 
-  it('begins anywhere, and moves on once for all that fail together', () => {
+  it('starts at a random endpoint, and advances only once for concurrent failures', () => {
     expect([0, 0.4, 0.99].map((chance) => firstEndpoint(3, chance))).toEqual([0, 1, 2]);
     expect(endpointAfter(2, 2, 3)).toBe(0);
     expect(endpointAfter(0, 2, 3)).toBe(0);

@@ -1,4 +1,4 @@
-/** The package as its users get it: small, alone, and of the same version as the store. */
+/** Tests the published client package: bundle size, absence of dependencies, and version. */
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import { gzipSync } from 'node:zlib';
@@ -27,7 +27,7 @@ function versionIn(...file: string[]): unknown {
 }
 
 describe('the package', () => {
-  it('adds at most 6 KB to a page that gets and puts, and nothing that is not ours', async () => {
+  it('bundles to at most 6 KB for get and put, with no third-party code', async () => {
     const { gzipBytes, inputs } = await bundled(`
       import { connect } from '@kvorum/client';
       const kv = connect('http://localhost:7401');
@@ -39,12 +39,12 @@ describe('the package', () => {
     expect(inputs.filter((file) => !file.startsWith('client/') && file !== '<stdin>')).toEqual([]);
   });
 
-  it('adds at most 16 KB with all there is', async () => {
+  it('bundles to at most 16 KB with all exports', async () => {
     const { gzipBytes } = await bundled(`export * from '@kvorum/client';`);
     expect(gzipBytes).toBeLessThanOrEqual(16_000);
   });
 
-  it('has the version of the store', () => {
+  it('has the same version as the server', () => {
     expect(versionIn('client', 'package.json')).toBe(versionIn('package.json'));
   });
 });

@@ -1,4 +1,4 @@
-/** What the client promises of queues. */
+/** Client cases for queues. */
 import {
   append,
   claim,
@@ -66,7 +66,7 @@ export const queueCases: ClientCase[] = [
         kv,
         '{work}/',
         async ({ value, signal }) => {
-          // Longer than the claim lasts.
+          // Outlast the claim's TTL.
           if (value === 'long') await pause(1_500);
           if (value === 'bad' && !failed?.includes(value)) throw new Error('once');
           equal(signal.aborted, false);

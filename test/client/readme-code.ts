@@ -1,13 +1,17 @@
-/** The TypeScript in the documents, as files that can be compiled and run. */
+/** Extracts the TypeScript examples from the documentation into files that can be compiled and run. */
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import ts from 'typescript';
 
 const root = path.resolve(import.meta.dirname, '../../..');
-/** Inside the clone, where people are told to put them: the client is found from there. */
+/**
+ * The output directory. It is inside the repository, as the documentation instructs, so the client resolves.
+ */
 const folder = path.join(root, 'dist', `pasted-${process.pid}`);
 
-/** The names of the files. `change` may name other addresses. */
+/**
+ * Writes each example to a file and returns the paths. `change` can rewrite the code, such as its addresses.
+ */
 export function pasteCode(document: string, change = (code: string) => code): string[] {
   const text = readFileSync(path.join(root, document), 'utf8');
   mkdirSync(folder, { recursive: true });
@@ -22,7 +26,7 @@ export function removePasted(): void {
   rmSync(folder, { recursive: true, force: true });
 }
 
-/** Without its types: the name of a file that every Node.js runs. */
+/** Transpiles an example to JavaScript that any Node.js version can run, and returns its path. */
 export function runnable(file: string): string {
   const { outputText } = ts.transpileModule(readFileSync(file, 'utf8'), {
     compilerOptions: { target: ts.ScriptTarget.ES2022, module: ts.ModuleKind.ESNext },
@@ -32,7 +36,7 @@ export function runnable(file: string): string {
   return output;
 }
 
-/** What a strict compiler says of them. */
+/** Returns the diagnostics from compiling the files in strict mode. */
 export function compileFaults(files: string[]): string[] {
   const program = ts.createProgram(files, {
     strict: true,

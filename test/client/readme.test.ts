@@ -3,7 +3,7 @@ import { compileFaults, pasteCode, removePasted } from './readme-code.js';
 
 afterAll(removePasted);
 
-describe('the TypeScript in the documents', () => {
+describe('the TypeScript in the documentation', () => {
   it('compiles', () => {
     const files = ['README.md', 'client/README.md'].flatMap((document) => pasteCode(document));
     expect(files.length).toBeGreaterThan(5);

@@ -1,4 +1,7 @@
-/** The client and real worker processes. `KVORUM_TEST_CLIENT_WRITES=10000` makes the last test longer. */
+/**
+ * Tests the client against real worker processes. `KVORUM_TEST_CLIENT_WRITES=10000` makes the last test
+ * longer.
+ */
 import { spawn } from 'node:child_process';
 import type { ChildProcess } from 'node:child_process';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
@@ -40,12 +43,12 @@ afterAll(async () => {
   await cluster.stop();
 });
 
-describe('a real store', () => {
+describe('a real cluster', () => {
   it.each(clientCases.map((one, number) => ({ ...one, number })))('$name', async ({ number, ...one }) => {
     await expect(runCase(one, connect(urls), number)).resolves.toBeUndefined();
   });
 
-  it.each(['README.md', 'client/README.md'])('does what %s says, as pasted', async (document) => {
+  it.each(['README.md', 'client/README.md'])('runs the examples in %s verbatim', async (document) => {
     const toCluster = (code: string) =>
       code.replaceAll(/localhost:740(\d)/g, (_, worker) => `127.0.0.1:${cluster.port + Number(worker)}`);
     const outputs: string[] = [];
@@ -54,7 +57,7 @@ describe('a real store', () => {
     if (document === 'README.md') expect(outputs[0]).toContain(`value: 'ada'`);
   });
 
-  it('tells a watch each change once, at whichever byte an answer breaks off', async () => {
+  it('delivers each watch event exactly once, wherever a response is truncated', async () => {
     const ways = await CuttingWays.to(urls);
     try {
       const told: string[] = [];
@@ -71,7 +74,7 @@ describe('a real store', () => {
     }
   });
 
-  it(`keeps its promises to ${programs} programs with ${writes} writes, and to all others, while workers are killed`, async () => {
+  it(`keeps its guarantees for ${programs} writers with ${writes} writes and for other workloads while workers are killed`, async () => {
     const file = path.join(folder, 'rows');
     writeFileSync(file, exportedRows(rows));
     const command = async (...words: string[]) => {
@@ -97,7 +100,7 @@ describe('a real store', () => {
   });
 });
 
-/** What the writers were told is what the store holds. */
+/** Checks that the outcomes reported to the writers match the stored data. */
 async function checkReports(reports: readonly WriterReport[]): Promise<void> {
   const sum = (part: 'applied' | 'notApplied' | 'unknown' | 'counted') =>
     reports.flatMap((report) => report[part]);
@@ -131,7 +134,7 @@ async function runWriter(name: string): Promise<WriterReport> {
   return JSON.parse(await run(program, urls.join(','), String(writes / programs), name)) as WriterReport;
 }
 
-/** What a program prints. */
+/** Runs a Node.js program and resolves to its stdout. */
 function run(program: string, ...settings: string[]): Promise<string> {
   const env = { ...process.env, KVORUM_URL: urls.join(',') };
   const child = spawn(process.execPath, [program, ...settings], {

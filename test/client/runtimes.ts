@@ -1,10 +1,10 @@
 /**
- * The same cases in every runtime that is here, against the workers of a cluster that is started for it:
+ * Starts a cluster and runs the client cases against it in every installed runtime:
  *
  *   node dist/test/client/runtimes.js                       node, deno, bun and chromium, if they are found
  *   node dist/test/client/runtimes.js /opt/node-24/bin/node ./node_modules/.bin/deno
  *
- * Ends with "N passed, N failed".
+ * The last line of output is "N passed, N failed, N skipped".
  */
 import { spawnSync } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -25,7 +25,7 @@ function say(line: string): void {
   process.stdout.write(`${line}\n`);
 }
 
-/** The client and its cases as one module, so that nobody has to find packages. */
+/** Bundles the client and its cases into one module, so that runtimes need not resolve packages. */
 async function bundleInto(folder: string): Promise<string> {
   const outfile = path.join(folder, 'cases.mjs');
   const entryPoints = [path.join(import.meta.dirname, 'all-cases.js')];
@@ -70,7 +70,7 @@ async function runChromium(bundle: string, url: string): Promise<Result> {
   }
 }
 
-/** Serves the page, and passes all else on to the store, so that both have one origin. */
+/** Serves the test page and proxies all other requests to the cluster, so that both share one origin. */
 function pageServer(bundle: string, store: URL) {
   return createServer((incoming, outgoing) => {
     if (incoming.url === '/page') {

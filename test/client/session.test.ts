@@ -1,4 +1,7 @@
-/** Whom a session lets answer its reads: any replica, but none that may know less than the session does. */
+/**
+ * Tests read routing in a session: any replica may serve a read, unless it could be behind what the session
+ * has seen.
+ */
 import { describe, expect, it } from '@jest/globals';
 import { connect, ConflictError, UnknownOutcomeError } from '@kvorum/client';
 import type { Fetch } from '@kvorum/client';
@@ -6,7 +9,7 @@ import { MemoryStore } from '@kvorum/client/testing';
 
 type Answer = ReturnType<Fetch>;
 
-/** Answers of a store in memory, but for those that a test holds back or replaces. */
+/** Creates clients of an in-memory store whose responses a test can delay or replace. */
 function storeOf() {
   const store = new MemoryStore();
   const reads: string[] = [];
@@ -20,7 +23,7 @@ function storeOf() {
   return { kv, session: kv.session(), others, reads, instead, store };
 }
 
-/** Takes the answer at once, and gives it when it is told to. */
+/** Returns a `fetch` that executes immediately, but withholds its response until `give` is called. */
 function delayed(store: MemoryStore) {
   let give: () => void = () => undefined;
   const isDue = new Promise<void>((resolve) => (give = resolve));
@@ -36,7 +39,7 @@ const anyReplica = 'consistency=eventual';
 const primary = '';
 
 describe('a session', () => {
-  it('reads from any replica that has what it wrote or saw', async () => {
+  it('reads from any replica that has the versions it wrote or read', async () => {
     const { kv, session, reads } = storeOf();
     await session.get('key');
     const { version } = await session.put('key', 'value');
@@ -45,7 +48,7 @@ describe('a session', () => {
     expect(reads).toEqual([anyReplica, `atLeast=${version}`, primary]);
   });
 
-  it('asks the primary after a write that failed, until that has answered', async () => {
+  it('reads from the primary after a failed write, until the primary has responded', async () => {
     const { session, others, reads, instead } = storeOf();
     const first = await session.put('key', 'old');
     const broken = () => Promise.reject(new Error('broken'));
@@ -68,7 +71,7 @@ describe('a session', () => {
     }
   });
 
-  it('takes no answer for the newest that was asked for before a write failed', async () => {
+  it('does not treat a read that started before a failed write as current', async () => {
     const { session, reads, instead, store } = storeOf();
     await session.put('key', 'old');
     const { fetch, give } = delayed(store);
@@ -81,7 +84,7 @@ describe('a session', () => {
     expect(reads.at(-1)).toBe(primary);
   });
 
-  it('asks for the newer of two versions, and for none where the primary has to answer', async () => {
+  it('requires the later of two minimum versions, and none for a linearizable read', async () => {
     const { session, reads } = storeOf();
     const { version } = await session.put('key', 'value');
     await session.get('key', { atLeast: '1-0' });
@@ -94,7 +97,7 @@ describe('a session', () => {
     expect(reads).toEqual([...versions, primary, primary]);
   });
 
-  it('remembers that a key was absent, also when there was nothing to delete', async () => {
+  it('records that a key was absent, even after a delete that found nothing', async () => {
     const { session, others, reads } = storeOf();
     await session.put('key', 'value');
     await others.delete('key');
@@ -104,7 +107,7 @@ describe('a session', () => {
     expect(reads).toEqual([primary, primary]);
   });
 
-  it('does not forget an absence for an older answer that comes later', async () => {
+  it('keeps a recorded absence when an older response arrives late', async () => {
     const { session, others, reads, instead, store } = storeOf();
     await others.put('key', 'value');
     const { fetch, give } = delayed(store);
@@ -118,7 +121,7 @@ describe('a session', () => {
     expect(reads).toEqual([anyReplica, anyReplica, primary]);
   });
 
-  it('asks the primary for keys that it may have forgotten', async () => {
+  it('reads from the primary for keys that it may have evicted', async () => {
     const { session, reads } = storeOf();
     for (let key = 0; key <= 1_000; key += 1) await session.get(`key ${key}`);
     reads.length = 0;

@@ -1,4 +1,4 @@
-/** What takes long, on a clock that the test moves. */
+/** Tests slow requests and responses with fake timers. */
 import { afterEach, beforeEach, describe, expect, it, jest } from '@jest/globals';
 import { bytes, connect } from '@kvorum/client';
 import type { Fetch } from '@kvorum/client';
@@ -14,7 +14,10 @@ afterEach(() => {
 
 const later = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));
 
-/** A store whose answers take these times to begin and to end. Only requests for keys are counted. */
+/**
+ * Returns a store that delays response headers by `beginMs` and bodies by `endMs`. Liveness checks are
+ * exempt.
+ */
 function slowStore({ beginMs = 0, endMs = 0 }) {
   const store = new MemoryStore();
   const requests: string[] = [];
@@ -28,7 +31,7 @@ function slowStore({ beginMs = 0, endMs = 0 }) {
   return { fetch, requests, store };
 }
 
-/** What becomes of a call within a minute. */
+/** Advances time by one minute and returns the outcome of the call. */
 async function outcomeOf(call: Promise<unknown>): Promise<unknown> {
   let outcome: unknown = 'no end';
   void call.then(
@@ -49,7 +52,7 @@ describe('a call', () => {
     expect(requests.length).toBeGreaterThan(2);
   });
 
-  it('has time to receive a large value, but not for ever', async () => {
+  it('has time to receive a large value, up to its timeout', async () => {
     const { fetch, requests, store } = slowStore({ endMs: 14_000 });
     await connect('http://store', { fetch: store.fetch }).put('key', 'value');
     const kv = connect('http://store', { fetch });
@@ -58,7 +61,7 @@ describe('a call', () => {
     expect(requests).toEqual(['GET', 'GET']);
   });
 
-  it('is repeated after a store that tried for five seconds', async () => {
+  it('is retried after a 503 that took five seconds', async () => {
     const { fetch, requests, store } = slowStore({});
     const busy: Fetch = async (url, init) => {
       if (requests.length > 0) return fetch(url, init);

@@ -1,10 +1,10 @@
-/** Whom the store takes the client for. */
+/** Tests bearer token authentication in the client. */
 import { describe, expect, it } from '@jest/globals';
 import { AccessError, connect } from '@kvorum/client';
 import type { Fetch } from '@kvorum/client';
 import { MemoryStore } from '@kvorum/client/testing';
 
-/** Lets those in who have one of `allowed`. */
+/** Returns a `fetch` that responds with 401 unless the Authorization header is in `allowed`. */
 function guarded(allowed: Set<string>) {
   const store = new MemoryStore();
   const seen: (string | undefined)[] = [];
@@ -22,7 +22,7 @@ function guarded(allowed: Set<string>) {
 }
 
 describe('a token', () => {
-  it('goes with every request, and is asked for again once the store refuses it', async () => {
+  it('is sent with every request, and is refreshed when the cluster rejects it', async () => {
     const allowed = new Set(['Bearer first']);
     const { fetch, seen } = guarded(allowed);
     const tokens = ['first', 'second', 'third'];
@@ -38,9 +38,9 @@ describe('a token', () => {
     expect(seen.slice(2)).toEqual(['first', 'second', 'second', 'third'].map((token) => `Bearer ${token}`));
   });
 
-  it('that was revoked is replaced once for all calls that it was refused to', async () => {
+  it('that was revoked is refreshed once for all rejected calls', async () => {
     const { fetch, seen } = guarded(new Set(['Bearer second']));
-    // The refusals come one after the other, the last when the second token has been given long since.
+    // Stagger the rejections, so that the last arrives long after the token was refreshed.
     let requests = 0;
     const slowly: Fetch = async (url, init) => {
       const turn = (requests += 1);
@@ -60,7 +60,7 @@ describe('a token', () => {
     expect(seen.length).toBe(40);
   });
 
-  it('that is refused again ends each call after its second request', async () => {
+  it('that is rejected again fails each call after its second request', async () => {
     const { fetch, seen } = guarded(new Set());
     const kv = connect('http://store', { fetch, token: () => 'revoked' });
     const calls = Array.from({ length: 20 }, (_, key) => kv.get(String(key)));
@@ -68,7 +68,7 @@ describe('a token', () => {
     expect(seen.length).toBe(40);
   });
 
-  it('that is fixed is not tried twice', async () => {
+  it('that is a fixed string is not retried', async () => {
     const { fetch, seen } = guarded(new Set());
     const call = connect('http://store', { fetch, token: 'fixed' }).put('key', 'value');
     await expect(call).rejects.toMatchObject({ applied: 'nothing', attempts: 1 });

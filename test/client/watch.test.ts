@@ -1,4 +1,4 @@
-/** Watches, mirrors and locks over a network that fails, or a store that has forgotten. */
+/** Tests watches, mirrors and locks under network faults and history compaction. */
 import { afterEach, describe, expect, it, jest } from '@jest/globals';
 import {
   AccessError,
@@ -18,7 +18,10 @@ import { MemoryStore } from '@kvorum/client/testing';
 
 const writes = 300;
 
-/** A store, and one more way to it that a test can disturb. */
+/**
+ * Returns two clients of one store: `kv` connects directly, and `far` through `disturb`, which injects
+ * faults.
+ */
 function twoWays(disturb: (url: URL, deliver: () => ReturnType<Fetch>) => ReturnType<Fetch>) {
   const store = new MemoryStore();
   const disturbed: Fetch = (url, init) => disturb(new URL(url), () => store.fetch(url, init));
@@ -115,7 +118,7 @@ describe('a watch', () => {
     expect(events.map(({ value }) => value)).toMatchObject([{ key: 'a' }, { type: 'live' }, { key: 'b' }]);
   });
 
-  it('tells each change once while questions and answers are lost', async () => {
+  it('delivers each change exactly once while requests and responses are lost', async () => {
     const { kv, far } = twoWays(async (_url, deliver) => {
       const chance = Math.random();
       if (chance < 0.2) throw new Error('connect ECONNREFUSED');
@@ -140,7 +143,7 @@ describe('a watch', () => {
     expect(told).toEqual(Array.from({ length: writes }, (_, index) => String(index + 1)));
   });
 
-  it('tells the state anew where changes are lost, and otherwise throws', async () => {
+  it('resets and relists after history compaction if `initial` is set, and otherwise throws', async () => {
     let isGone = false;
     const { kv, far } = twoWays(async (url, deliver) => {
       if (!isGone || !url.searchParams.has('since')) return deliver();
@@ -171,7 +174,7 @@ describe('a watch', () => {
 });
 
 describe('a mirror', () => {
-  it('says while it is not up to date, and shows the old state until the new one is whole', async () => {
+  it('reports when it is stale, and keeps the old state until the new one is complete', async () => {
     let isRefused = false;
     const { kv, far } = twoWays(async (_url, deliver) => {
       const reply = await deliver();
@@ -267,7 +270,7 @@ describe('a lock', () => {
     expect([await kv.get('a'), work.mock.calls]).toEqual([undefined, []]);
   });
 
-  it('is told to be lost while nobody else can have it yet', async () => {
+  it('is reported as lost before another client can acquire it', async () => {
     let isCut = false;
     const { kv, far } = twoWays((_url, deliver) =>
       isCut ? Promise.reject(new Error('the connection broke')) : deliver(),

@@ -24,7 +24,7 @@ it('releases a job whose claim is aborted in transit, without counting an attemp
   expect(await claim(kv, queue)).toMatchObject({ key, attempt: 1 });
 });
 
-it('names an undecodable job, and does not deliver it again at once', async () => {
+it('reports the key of an undecodable job, and does not redeliver it immediately', async () => {
   const kv = connect('http://store', { fetch: new MemoryStore().fetch });
   const { key } = await append(kv, queue, 'not JSON');
   await append(kv, queue, '"valid"');

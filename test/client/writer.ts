@@ -1,19 +1,19 @@
 /**
- * A program that appends to values which others append to as well, by conditional writes, adds to numbers
- * that others add to, and writes down what it heard of each. Its arguments are the addresses, how many writes
- * are to succeed, and its name.
+ * A load generator that appends to shared values with conditional writes, increments shared counters, and
+ * prints the reported outcome of each write. Its arguments are the endpoints, the number of successful writes
+ * to make, and its name.
  */
 import { connect, increment, json, KvorumError } from '@kvorum/client';
 import type { Collection } from '@kvorum/client';
 
-/** What the client reported, by the mark that the write appended. */
+/** The outcomes that the client reported. Each append is identified by the unique marker that it wrote. */
 export interface WriterReport {
   applied: string[];
   notApplied: string[];
   unknown: string[];
-  /** What increments answered: the key and its new number. */
+  /** The key and new value of each successful increment. */
   counted: string[];
-  /** Increments that may have been applied. */
+  /** The number of increments with an unknown outcome. */
   perhapsCounted: number;
   errors: Record<string, number>;
 }

@@ -2,7 +2,7 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 
-/** Stores and reads back what is hard, and then writes until it is told to stop. */
+/** Writes and reads back edge-case data, then writes continuously until it is stopped. */
 public class Check {
   public static void main(String[] arguments) throws Exception {
     Store store = new Store(List.of(System.getenv("KVORUM_URL").split(",")), null);

@@ -1,4 +1,4 @@
-// Stores and reads back what is hard, and then writes until it is told to stop.
+// Writes and reads back edge-case data, then writes continuously until it is stopped.
 package main
 
 import (

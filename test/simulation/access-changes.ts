@@ -1,7 +1,7 @@
 /**
- * Who may do what changes now and then, while everything else goes wrong: documents are lost, late and
- * doubled, and controllers are told of them in any order. No worker may go back to an older one, whatever
- * happens to its process; and in the end all have the newest.
+ * Changes the access policy periodically during fault injection. Policy messages are lost, delayed and
+ * duplicated, and controllers receive policies in any order. No worker may revert to an older policy, even
+ * across restarts, and every worker must eventually enforce the latest.
  */
 import { createHash } from 'node:crypto';
 import type { AccessCopy } from '../../core/protocol/access-copy.js';
@@ -19,9 +19,9 @@ export class AccessChanges {
   private readonly random: Random;
   private newest = documentOf(0);
   private isOver = false;
-  /** By worker: what its disk holds. */
+  /** The policy persisted on each worker's disk. */
   private readonly kept = new Map<string, AccessCopy>();
-  /** By worker: by what its present process lets clients in. */
+  /** The policy version that each worker's current process enforces. */
   private readonly adopted = new Map<string, number>();
 
   constructor(private readonly world: World) {
@@ -46,7 +46,7 @@ export class AccessChanges {
     this.isOver = true;
   }
 
-  /** What is still missing, once nothing changes any more. */
+  /** Describes a worker that lacks the latest policy after changes have stopped, or returns undefined. */
   difference(): string | undefined {
     const { profile, controllers, nodes } = this.world;
     if (!profile.changesAccess) return undefined;
@@ -68,7 +68,7 @@ export class AccessChanges {
       keep: (copy, done) => {
         busyUntil = Math.max(scheduler.now, busyUntil) + this.random.between(0.1, keptMsMax);
         process.later(busyUntil - scheduler.now, 'access kept', () => {
-          // One that was cut off has another disk.
+          // A superseded process writes to a different disk.
           if (node.run === run) this.kept.set(node.id, copy);
           done(true);
         });

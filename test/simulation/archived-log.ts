@@ -1,7 +1,7 @@
 /**
- * The archived log of the simulated cluster, by the code that ships on both sides. What a child process and a
- * target do is done here, and each mark is held against what is committed: nothing may be missing before it,
- * and nothing in it that never was.
+ * The log archive of the simulated cluster. The controller and workers run production code; the child process
+ * and the backup target are simulated here. Each restore point is validated against the committed log: it
+ * must have no gaps and no uncommitted entries.
  */
 import { parseLogMark } from '../../core/backup/log-mark.js';
 import type { LogMark } from '../../core/backup/log-mark.js';
@@ -29,12 +29,15 @@ const logger = createLogger({ level: 'silent', format: 'json', fields: {} });
 
 export class ArchivedLog {
   private readonly marks: LogMark[] = [];
-  /** By name. */
+  /** The archived entries, by file name. */
   private readonly files = new Map<string, readonly ArchivedEntry[]>();
 
   constructor(private readonly world: World) {}
 
-  /** What positions stand for changes when a store is restored, or a loss accepted. */
+  /**
+   * The log archive settings, or null if disabled. Seeds with a restore or accepted data loss disable it,
+   * because those reuse log positions.
+   */
   get wish(): LogWish | null {
     const { logEveryMs, restoresAll, losesMost } = this.world.profile;
     if (logEveryMs === 0 || restoresAll || losesMost) return null;
@@ -95,7 +98,7 @@ function repeated(process: SimulatedProcess, everyMs: number, act: () => void): 
   return () => void (state.isOver = true);
 }
 
-/** As `LogArchiver` answers; it ends with its worker. */
+/** Simulates the responses of `LogArchiver`. It terminates with its worker. */
 class SimulatedChild {
   private entries: ArchivedEntry[] = [];
   private run = '';

@@ -1,7 +1,7 @@
 /**
- * Everything burns: all disks and the ring document are gone, and a new store is made from a backup, by the
- * code that does it anywhere else. What is restored is the store as it was at a mark: a write is in it or not
- * by its position alone, and all that is left has to be linearizable.
+ * Simulates total cluster loss: all disks and the persisted ring are destroyed, and production code restores
+ * a new cluster from a backup. The backup is a consistent cut, so a write's log position determines whether
+ * it survives. The surviving history must be linearizable.
  */
 import type { Mark } from '../../core/backup/mark.js';
 import { resultInEpoch, valueInEpoch } from '../../core/backup/new-epoch.js';
@@ -33,15 +33,18 @@ interface MadeStore {
 }
 
 export class BackupRestoration extends Restoration {
-  /** By partition, by position: what was ever committed. */
+  /** All entries committed before the loss, by partition and sequence number. */
   private readonly committed = new Map<number, Map<number, Entry>>();
   private mark: Mark | null = null;
-  /** While the mark was taken. */
+  /** The interval during which the consistent cut was taken. */
   private markedBetween = { from: Infinity, to: Infinity };
   private burntAt = Infinity;
-  /** Made from the backup, the newest last: any of them may be in a ring that its worker has not heard of. */
+  /**
+   * Local stores built from the backup, latest last. A ring that the worker has not received may list any of
+   * them.
+   */
   private readonly stores = new Map<WorkerNode, MadeStore[]>();
-  /** Of all that is restored. */
+  /** The epoch of all restored entries. */
   private epoch = 0;
 
   override wanted(): string {
@@ -77,7 +80,7 @@ export class BackupRestoration extends Restoration {
         this.markedBetween = { from, to: scheduler.now };
       }),
     );
-    // A controller that ends takes none.
+    // Retry in case the controller terminated before taking the cut.
     this.later(2_000, () => {
       if (this.mark === null && this.burntAt === Infinity) this.takeMark();
     });
@@ -89,7 +92,7 @@ export class BackupRestoration extends Restoration {
     if (this.burntAt === Infinity) for (const entry of entries) found.set(entry.seq, entry);
   }
 
-  /** A table has taken all that belongs to the backup. */
+  /** Returns whether every entry up to the cut has been applied to a table. */
   private isComplete({ positions }: Mark): boolean {
     return positions.every(({ partition, seq }) => (this.committed.get(partition)?.size ?? 0) >= seq);
   }
@@ -128,7 +131,7 @@ export class BackupRestoration extends Restoration {
   private isRestored({ kind, partition, invokedAt, returnedAt, result }: HistoryCall): boolean {
     const { from, to } = this.markedBetween;
     if (kind !== 'read' && result.type === 'applied') return this.isBelow(partition, result.version);
-    // It may have been written: before the mark, or not at all.
+    // The write may have been applied, but it can be in the backup only if it started before the cut.
     if (kind !== 'read' && result.type === 'unknown') return invokedAt < to;
     return returnedAt < from;
   }
@@ -137,7 +140,7 @@ export class BackupRestoration extends Restoration {
     return seq <= (this.mark?.positions[partition]?.seq ?? 0);
   }
 
-  /** As the versions of before are told now. */
+  /** Returns the calls with their restored versions translated to the restore epoch. */
   override renewed(calls: readonly HistoryCall[]): HistoryCall[] {
     if (this.burntAt === Infinity) return [...calls];
     return calls.map((call) => (call.invokedAt >= this.burntAt ? call : this.renewedCall(call)));
@@ -214,7 +217,7 @@ export class BackupRestoration extends Restoration {
     return made;
   }
 
-  /** A ring that names the store which was made: the worker ends, and starts with it. */
+  /** Restarts the worker on a restored local store once the ring lists that store. */
   override heardRing(run: WorkerRun, ring: RingRecord): void {
     const { node } = run;
     const { storeId } = run.identity;

@@ -1,6 +1,6 @@
 /**
- * Many seeds over several cores: each thread runs one seed at a time and asks for the next. The order in
- * which results come back is not that of the seeds, but each of them is the same on every machine.
+ * Runs seeds in parallel, one per thread at a time. Results arrive in any order, but each result is
+ * deterministic across machines.
  */
 import { Worker, isMainThread, parentPort } from 'node:worker_threads';
 import { plant, faultProfileOf } from './planted-bugs.js';
@@ -10,9 +10,9 @@ import { runSeed } from './run.js';
 
 export interface SeedJob {
   seed: number;
-  /** With whose fault profile the seed is run; null for the seed's own profile. */
+  /** The mutation whose fault profile is used; null for the seed's own profile. */
   bug: PlantedBug | null;
-  /** The bug is planted too. */
+  /** Whether the mutation itself is also applied. */
   planted: boolean;
 }
 
@@ -22,8 +22,8 @@ export function runJob({ seed, bug, planted }: SeedJob, trace?: (line: string) =
 }
 
 /**
- * Runs what `next` hands out until it is null, on so many threads (1: in this one). `done` may change what
- * comes next; true ends the batch.
+ * Runs jobs from `next` until it returns null, on `threads` threads (1 means the current thread). `done` may
+ * influence later jobs, and stops the batch by returning true.
  */
 export async function runBatch(
   threads: number,
@@ -33,7 +33,7 @@ export async function runBatch(
   if (threads <= 1) {
     for (let job = next(); job !== null; job = next()) {
       if (done(job, await runJob(job))) return;
-      // Lets signals and output through.
+      // Yield to the event loop so that signals and output are handled.
       await new Promise((resolve) => setImmediate(resolve));
     }
     return;

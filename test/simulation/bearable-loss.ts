@@ -1,10 +1,10 @@
-/** Which disks the store promises to bear the loss of. */
+/** Determines which disk losses the cluster guarantees to tolerate. */
 import type { PartitionRecord } from '../../core/ring/ring-record.js';
 import { fenceQuorum } from '../../core/ring/ring-record.js';
 import type { WorkerNode } from './worker-node.js';
 import type { World } from './world.js';
 
-/** Every partition that it is a voter of keeps one replica of every commit quorum. */
+/** Returns whether each partition would keep a member of every commit quorum if `node` lost its disk. */
 export function mayLose(world: World, node: WorkerNode): boolean {
   const { ring } = world;
   return ring?.partitions.every((record, partition) => mayLoseVoter(world, node, partition, record)) === true;

@@ -1,6 +1,6 @@
 /**
- * The search for planted bugs: runs seeds with the fault profile of the broken rule until something finds the
- * bug. A seed counts only if it passes with the same faults while all rules hold.
+ * Mutation testing: runs seeds with the fault profile of a disabled safety rule until a check detects the
+ * mutation. A failing seed counts only if it passes with the same faults and all rules enabled.
  */
 import type { SeedJob } from './batch.js';
 import { runBatch } from './batch.js';
@@ -10,38 +10,41 @@ import type { PlantedBug } from './planted-bugs.js';
 import type { SeedResult } from './run.js';
 
 export const searchSeedsMax = 2_000;
-/** Of a rule that several places enforce, broken in one of them alone: mostly the others still hold it. */
+/**
+ * Seed limit when a rule is disabled at only one of several sites, where the others usually mask the
+ * mutation.
+ */
 const placeSeedsMax = 40;
 
-/** Rules that the simulation never comes to, or whose breaking it cannot see; and the test that does. */
+/** Rules whose mutation the simulation cannot reach or observe, mapped to the test that covers them. */
 const shownElsewhere: Partial<Record<MutationName, string>> = {
   'home-on-every-stream': 'unit/protocol/run-id',
   'addresses-of-this-home': 'integration/launcher/folders',
   'guard-before-new-entry': 'storage/new-formats',
   'gate-needs-every-worker': 'unit/control/format-gate',
   'partitions-go-to-able-workers': 'unit/control/format-gate',
-  // Within what is promised, no position that was told is written again.
+  // Under tolerated faults, a reported position is never overwritten.
   'positions-name-epochs': 'unit/replication/change-reads',
   'put-aside-until-whole': 'unit/control/plan-store-requests',
-  // It makes the time shorter in which a lease is wrong, and never ends it.
+  // This rule only shortens the window in which a read lease is wrong; it does not eliminate it.
   'peer-clocks-heard': 'unit/replication/clock-comparison',
-  // The controller orders nothing that it forbids.
+  // The controller never sends a command that this rule forbids.
   'delete-at-promise': 'storage/log-file',
-  // These show in one of thousands of seeds.
+  // Only one in thousands of seeds detects these.
   'divergence-two-sided': 'unit/replication/divergence',
   'commit-known-by-choice': 'unit/control/choice',
   // Redundant with the comparison of run lists, which detects a stale disk first.
   'boot-count-remembered': 'unit/control/choice',
-  // Within what is promised, others always hold what these keep.
+  // Under tolerated faults, other replicas always hold the data that these rules protect.
   'store-names-worker': 'storage/store-owner',
   'give-up-needs-quorum': 'unit/control/plan-store-requests',
   'committed-never-cut': 'unit/replication/whose-store',
   'delete-by-order': 'unit/replication/whose-store',
-  // Within the milliseconds that a mark takes hardly any primary is deposed.
+  // A primary is rarely deposed in the milliseconds that a consistent cut takes.
   'mark-needs-lease': 'unit/replication/write-hold',
-  // The controller asks nobody who holds data.
+  // The controller never sends a restore command to a worker that holds data.
   'restore-needs-empty-store': 'unit/replication/restore-into-data',
-  // The simulation makes no backups.
+  // The simulation does not write backups.
   'past-committed-only': 'unit/replication/change-reads',
   'backup-without-gaps': 'storage/backup-files',
   'manifest-after-files': 'unit/backup/backup-run',
@@ -56,33 +59,35 @@ const shownElsewhere: Partial<Record<MutationName, string>> = {
   'ended-stays-away': 'unit/backup/returned-rows',
 };
 
-/** Why the simulation does not look for this bug; null if it does. */
+/** Returns the reason why the simulation skips this mutation, or null if it tests it. */
 export function whyNotSearched(bug: PlantedBug): string | null {
   const shownBy = shownElsewhere[bug.rule];
   return shownBy === undefined ? null : `shown by test/${shownBy}`;
 }
 
-/** Broken there, the rule is enforced nowhere any more. */
+/** Returns whether the mutation disables its rule at every enforcement site. */
 export function isWhole({ place, rule }: PlantedBug): boolean {
   return place === null || findPlantedBugs().filter((bug) => bug.rule === rule).length === 1;
 }
 
-/** Another one out of `share` parts of all planted bugs each day; in as many days each was tried. */
+/** Splits the mutations into `share` parts and returns the part for `day`, covering all in `share` days. */
 export function shareOfDay(bugs: readonly PlantedBug[], share: number, day: number): PlantedBug[] {
   return bugs.filter((_, index) => index % share === day % share);
 }
 
 export interface SearchOutcome {
   bug: PlantedBug;
-  /** Seeds run until one found it; null if none did. */
+  /** The number of seeds run until one detected the mutation; null if none did. */
   seedsNeeded: number | null;
   found: string;
   reason: string;
-  /** Seeds that failed although all rules held: a fault of the fault profile, or of the product. */
+  /**
+   * Seeds that also failed without the mutation, which indicates a bug in the fault profile or the product.
+   */
   innocent: number[];
 }
 
-/** Where the search for one planted bug stands. */
+/** The state of the search for one mutation. */
 class BugSearch {
   readonly outcome: SearchOutcome;
   private nextSeed = 1;
@@ -105,7 +110,7 @@ class BugSearch {
     return this.outcome.seedsNeeded === null && this.nextSeed <= this.seedsMax;
   }
 
-  /** Seeds that failed are run again with all rules in force, before any other. */
+  /** Returns the next job. Failed seeds are rerun first, without the mutation. */
   next(): SeedJob | null {
     const { bug } = this.outcome;
     const suspect = this.suspects.shift();
@@ -132,7 +137,7 @@ class BugSearch {
   }
 }
 
-/** Threads that find nothing to do for one bug go on with the next. */
+/** Searches for each mutation and reports the outcomes. Idle threads move on to the next mutation. */
 export async function searchPlantedBugs(
   bugs: readonly PlantedBug[],
   threads: number,

@@ -6,7 +6,7 @@ import type { Profile } from './profile.js';
 import { faults, slowDisks } from './fault-parts.js';
 import type { FaultProfile, MutationName } from './fault-parts.js';
 
-/** Much is in memory that the table does not show yet. */
+/** Runs listings while many entries are in memory and not yet applied to the table. */
 function listings(profile: Profile): void {
   profile.clients.listChance = 0.3;
   profile.clients.keys = 12;
@@ -58,7 +58,7 @@ export const callFaultProfiles: Partial<Record<MutationName, FaultProfile>> = {
     slowDisks(profile);
   },
   'feed-committed-only': watchesDuringFailovers,
-  // A late answer to a superseded request moves the feed backwards.
+  // A late response to a superseded request moves the feed backwards.
   'feed-without-gaps': (profile) => {
     watchesDuringFailovers(profile);
     Object.assign(profile.applications, {

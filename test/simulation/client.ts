@@ -26,7 +26,7 @@ import type { WorkerRun } from './worker-node.js';
 import type { World } from './world.js';
 
 const triesMax = 4;
-/** Written, and kept to be repeated. */
+/** Maximum number of applied writes kept for replay. */
 const writtenMax = 30;
 const none: Precondition = { type: 'none', versions: null };
 
@@ -41,11 +41,11 @@ export class SimulatedClient {
   failed = 0;
   private callsLeft = 0;
   private working = false;
-  /** The newest version that this client was shown, by key. */
+  /** The latest version that this client has seen, by key. */
   private readonly shown = new Map<string, Version>();
   /** Writes with an idempotency key that were applied. */
   private written: WriteCall[] = [];
-  /** The one of them that it asks for now. */
+  /** The applied write that is currently being replayed. */
   private repeated: WriteCall | undefined;
   private readonly lists: Random;
 
@@ -57,7 +57,7 @@ export class SimulatedClient {
     this.lists = random.aside(`lists of client ${index}`);
   }
 
-  /** Makes so many calls; counts anew what comes of them. */
+  /** Starts making `calls` calls, and resets the success and failure counts. */
   start(calls: number): void {
     this.callsLeft = calls;
     this.succeeded = 0;
@@ -67,7 +67,9 @@ export class SimulatedClient {
     this.world.scheduler.schedule(this.random.between(0, 50), 'client starts', () => this.next());
   }
 
-  /** What was applied may be gone, and would be applied again: as another version of the same value. */
+  /**
+   * Stops replaying earlier writes. After data loss, a replay would apply the same value with a new version.
+   */
   forgetWritten(): void {
     this.written = [];
     if (this.repeated !== undefined) this.world.repeats.unchecked.add(this.repeated.key);
@@ -141,7 +143,7 @@ export class SimulatedClient {
     return none;
   }
 
-  /** What a key had in a version that this client was told of. */
+  /** Reads the historical value of `key` at a version that this client has seen. */
   private lookBack(key: string, done: () => void): void {
     const version = this.shown.get(key);
     const { restoresAll, losesMost } = this.world.profile;
@@ -159,7 +161,7 @@ export class SimulatedClient {
     );
   }
 
-  /** A page of keys with their values: as much as a read of each key that lies in it. */
+  /** Lists a page of keys with values, and records it as a read of each key in its range. */
   private list(done: () => void): void {
     const query = chooseQuery(this.lists);
     const invokedAt = this.world.scheduler.now;
@@ -184,7 +186,7 @@ export class SimulatedClient {
     );
   }
 
-  /** One read, linearizable unless the operation says otherwise. */
+  /** Performs one read, which is linearizable unless `operation` specifies otherwise. */
   read(operation: ReadOperation & { text: string }, done: (call: ReadCall) => void, run?: WorkerRun): void {
     const { text, ...asked } = operation;
     const call: ReadCall = {
@@ -217,7 +219,7 @@ export class SimulatedClient {
     );
   }
 
-  /** One write, and the same again while its outcome is unknown and it carries an idempotency key. */
+  /** Performs one write. A write with an idempotency key is retried while its outcome is unknown. */
   write(wanted: WriteCall, tries: number, done: (call: WriteCall) => void, run?: WorkerRun): void {
     const call = { ...wanted, invokedAt: this.world.scheduler.now };
     const operation: WriteOperation = {
@@ -294,7 +296,7 @@ export class SimulatedClient {
     return node.run;
   }
 
-  /** Through the network to one process and back; what was lost on the way shows as silence. */
+  /** Sends a request to a process over the network. A lost request or response is reported as `silent`. */
   private ask<T>(
     run: WorkerRun | null,
     call: (run: WorkerRun, reply: (outcome: T) => void) => void,
@@ -331,7 +333,7 @@ export class SimulatedClient {
     });
   }
 
-  /** A connection that breaks because the process is gone is noticed soon. */
+  /** Polls the process, so that a connection broken by its termination is detected quickly. */
   private watch(run: WorkerRun, isOver: () => boolean, gone: () => void): void {
     if (isOver()) return;
     if (!run.process.alive) return gone();

@@ -1,5 +1,5 @@
 /**
- * One controller of the simulated cluster: the shipping `Controller` on simulated links, ring store and
+ * A controller of the simulated cluster: the production `Controller` with a simulated network, ring store and
  * clock.
  */
 import {
@@ -45,9 +45,9 @@ export class ControllerRun implements Endpoint {
   readonly process: SimulatedProcess;
   readonly wanted = new Set<string>();
   readonly controller: Controller;
-  /** By store id: what the controller has heard of it last. */
+  /** The last position reported to this controller, by store ID. */
   readonly toldPositions = new Map<string, number>();
-  /** Ids of stores that said they have no vote. */
+  /** IDs of the local stores that reported being ineligible to vote. */
   readonly doubted = new Set<string>();
   private toldWishes = -1;
   private readonly outbox = new Map<string, ControlRequest[]>();

@@ -1,9 +1,9 @@
 /**
- * How often each fault and each rare branch was hit, over a whole run of seeds: a fault that never happens
- * proves nothing, so one that was never hit fails a long run.
+ * Counts how often each fault and rare branch occurs across a batch of seeds. A fault that is never injected
+ * tests nothing, so a long batch fails if any count is zero.
  */
 
-/** Each has to be hit at least once in a run of `coverageSeedsMin` seeds. */
+/** Minimum batch size, in seeds, at which every fault and branch must occur at least once. */
 export const coverageSeedsMin = 500;
 
 export const faults = [
@@ -77,7 +77,7 @@ export const faults = [
   'run without faults',
 ] as const;
 
-/** What the code under test did, that happens only after some faults. */
+/** Branches of the code under test that only faults trigger. */
 export const branches = [
   'worker: serving',
   'worker: stepped down',
@@ -116,7 +116,7 @@ export class Coverage {
     for (const [name, count] of other) this.count(name, count);
   }
 
-  /** Of `expected`, what was never hit. */
+  /** Returns the names in `expected` that never occurred. */
   missing(expected: readonly string[]): string[] {
     return expected.filter((name) => (this.counts.get(name) ?? 0) === 0);
   }

@@ -1,7 +1,7 @@
 /**
- * More disks are lost than the store can bear: most of a partition's at once, or all of them go back to older
- * states, each to another instant. Then a person accepts what the status offers. What was acknowledged after
- * that may be missing, in these partitions alone.
+ * Injects more disk loss than the cluster tolerates: most disks of a partition are lost together, or all
+ * disks are rolled back to different points in time. A simulated administrator then confirms the data loss
+ * reported in the status. Acknowledged writes may be lost, but only in the affected partitions.
  */
 import type { Version } from '../../core/protocol/operation.js';
 import type { PartitionRecord, RingRecord } from '../../core/ring/ring-record.js';
@@ -16,15 +16,15 @@ import type { World } from './world.js';
 
 const lookEveryMs = 500;
 const tryAgainMs = 5;
-/** Before a person deletes the claim of a disk that is in the way. */
+/** Time before the administrator deletes the PVC of a disk that blocks recovery, in milliseconds. */
 const patienceMs = 10_000;
 
 export class Disaster {
-  /** What the person has given to the controllers last, and all that were given. */
+  /** The latest confirmation token given to the controllers; `codes` holds all of them. */
   code = '';
   private readonly codes = new Set<string>();
   private stuckMs = 0;
-  /** By partition: what was told of it in earlier epochs may be lost. */
+  /** The first epoch after accepted data loss, by partition. Results from earlier epochs may be lost. */
   private readonly acceptedEpochs = new Map<number, number>();
   private readonly images = new Map<WorkerNode, { image: StorageImage; storeId: string; position: number }>();
 
@@ -34,7 +34,7 @@ export class Disaster {
     this.givenUp = new GivenUpDisks(world);
   }
 
-  /** `struck`: called when it has happened, so that nothing else does. */
+  /** Schedules the disaster. `struck` is called once it has happened, so that other faults can stop. */
   begin(chaosMs: number, struck: () => void): void {
     const random = this.world.random.fork('disaster');
     const at = random.between(0.5, 0.7) * chaosMs;
@@ -85,7 +85,10 @@ export class Disaster {
     return true;
   }
 
-  /** Nobody can tell that a disk is older if its last writes were not heard of anywhere else. */
+  /**
+   * Returns whether a rollback of this disk is detectable, which requires that its later writes were
+   * reported.
+   */
   private isNoticeable(node: WorkerNode): boolean {
     const { storeId, position } = node.disk.engine;
     const kept = this.images.get(node);
@@ -105,7 +108,7 @@ export class Disaster {
     else engine.wipe();
   }
 
-  /** The person reads the status now and then, and takes a moment to decide. */
+  /** Simulates the administrator, who polls the status and confirms data loss after a short delay. */
   watch(random: Random): void {
     this.later(lookEveryMs, () => {
       const run = this.world.controllers[0]?.run ?? null;
@@ -119,7 +122,9 @@ export class Disaster {
     });
   }
 
-  /** Nothing is offered while other partitions, which are served, would have to believe an older disk. */
+  /**
+   * Wipes a stale disk. No confirmation token is offered while available partitions would have to trust it.
+   */
   private deleteOlderDisk(doubted: ReadonlySet<string>): void {
     const node = this.world.nodes.find(({ disk }) => doubted.has(disk.engine.storeId));
     if (node === undefined) return;
@@ -129,7 +134,7 @@ export class Disaster {
     this.world.restartLater(node, 20);
   }
 
-  /** Who is away now is given up. */
+  /** Confirms the data loss. The local stores of workers that are down count as lost. */
   give(code: string): void {
     this.code = code;
     this.codes.add(code);
@@ -145,7 +150,7 @@ export class Disaster {
           'accepted loss',
           `partition ${partition} began anew, which nobody accepted`,
         );
-      // What was to be put aside is the newest there is.
+      // A stale store that was due for quarantine is now the latest replica.
       if (isLossAccepted(record))
         for (const { storeId } of record.voters) this.world.olderStores.delete(storeId);
       if (known === undefined || !isBegunAnew(known, record)) continue;
@@ -155,7 +160,7 @@ export class Disaster {
     }
   }
 
-  /** What clients were told of entries that are gone is no part of the history any more. */
+  /** Separates the calls whose results may refer to lost entries from the rest of the history. */
   withoutLost(history: readonly HistoryCall[]): { kept: HistoryCall[]; lost: HistoryCall[] } {
     const kept: HistoryCall[] = [];
     const lost: HistoryCall[] = [];
@@ -170,7 +175,7 @@ export class Disaster {
       version.epoch < epoch && !this.world.invariants.isCommitted(partition, version);
     if (result.type === 'found' || result.type === 'applied') return isLost(result.version);
     if (result.type === 'preconditionFailed' && result.current !== null) return isLost(result.current);
-    // They tell of a state, and not of which.
+    // These results have no version, so they may refer to a lost state.
     return result.type === 'missing' || result.type === 'absent' || result.type === 'preconditionFailed';
   }
 }

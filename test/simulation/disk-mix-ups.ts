@@ -1,7 +1,7 @@
 /**
- * What people do to disks: one goes back to an older image while others are away, two come back under each
- * other's names, one has served a copy of the cluster meanwhile. The store has to notice, whoever is there to
- * ask, and lose nothing that the other disks hold.
+ * Injects administrator mistakes with disks: a disk is rolled back while other workers are down, two disks
+ * are swapped, or a disk has served a clone of the cluster. The cluster must detect each, whichever workers
+ * are up, and lose no data that the other disks hold.
  */
 import { encodeRing } from '../../core/protocol/ring-payload.js';
 import type { Random } from './random.js';
@@ -42,8 +42,8 @@ export class DiskMixUps {
   }
 
   /**
-   * Only where the document knows that the store had come further: what was written since the controller last
-   * noted it is beyond what is promised.
+   * Rolls a disk back, but only if the ring records a later position for it. Detection is not guaranteed for
+   * writes after the last position that the controller recorded.
    */
   olderImage(node: WorkerNode): void {
     const kept = this.images.get(node);
@@ -55,7 +55,7 @@ export class DiskMixUps {
     this.replace(node, kept);
   }
 
-  /** An image of the disk has served a cluster elsewhere, whose epochs and versions are the greater ones. */
+  /** Replaces a disk with a copy that has served a cloned cluster with higher epochs and ring versions. */
   clonedDisk(node: WorkerNode): void {
     const { world } = this;
     const { ring } = world;
@@ -87,9 +87,9 @@ export class DiskMixUps {
     world.restartLater(node, 20);
   }
 
-  /** Two volumes are mounted under each other's names, until somebody puts them right. */
+  /** Mounts two volumes on each other's workers for `afterMs` milliseconds. */
   swap(one: WorkerNode, other: WorkerNode, afterMs: number): void {
-    // Images of all disks are kept by the names of their workers.
+    // A full restore keeps its disk snapshots by worker name, so it cannot be combined with a swap.
     if (this.swapped !== null || one === other || this.world.profile.restoresAll) return;
     if (one.run === null || other.run === null || one.olderTwin !== null || other.olderTwin !== null) return;
     this.world.coverage.count('disks swapped');

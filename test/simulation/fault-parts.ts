@@ -1,4 +1,4 @@
-/** What fault profiles are made of. */
+/** Building blocks for fault profiles. */
 import type { RuleName } from '../../core/rules.js';
 import type { ClientMutation } from './applications/client-mutations.js';
 import type { FaultKind, Profile } from './profile.js';
@@ -9,7 +9,10 @@ export type MutationName = RuleName | ClientMutation;
 
 export type FaultProfile = (profile: Profile, random: Random) => void;
 
-/** Only these faults, this often; messages arrive well unless something else is said. */
+/**
+ * Enables only the given faults, about every `everyMs` milliseconds. Message faults are configured
+ * separately.
+ */
 export function faults(profile: Profile, weights: Partial<Record<FaultKind, number>>, everyMs = 600): void {
   profile.faultless = false;
   profile.faultWeights = weights;

@@ -1,6 +1,6 @@
 /**
- * For each rule that can be broken: which faults make the break show. A fault profile changes the profile
- * that a seed draws anyway; with no rule broken the same faults have to pass.
+ * The faults that expose the mutation of each safety rule. A fault profile modifies the seed's random
+ * profile. With all rules enabled, the same faults must pass.
  */
 import { ruleTexts } from '../../core/rules.js';
 import { noApplications } from './applications/application-profile.js';
@@ -12,7 +12,7 @@ import type { FaultProfile, MutationName } from './fault-parts.js';
 import { inUse } from './profile.js';
 import type { FaultKind, Profile } from './profile.js';
 
-/** Three voters of a few partitions, and clients that hurry: most rules show there at once. */
+/** Base settings that expose most mutations quickly: three voters, few partitions and fast clients. */
 function base(profile: Profile): void {
   profile.replicationFactor = 3;
   profile.workers = Math.max(3, Math.min(profile.workers, 5));
@@ -29,26 +29,26 @@ function base(profile: Profile): void {
   profile.chaosMs = 10_000;
 }
 
-/** Messages that come late, twice and in another order. */
+/** Delays, duplicates and reorders messages. */
 function unrulyMessages(profile: Profile, lateMs: number): void {
   Object.assign(profile.network, { reorderChance: 0.2, duplicateChance: 0.2, lateMs });
 }
 
-/** Leases that outlast a failover, so that whoever ignores them is caught. */
+/** Makes read leases outlast a failover, so that ignoring them causes a violation. */
 function longLeases(profile: Profile): void {
   profile.limits.leaseMs = 3_000;
   profile.limits.fenceMs = 3_500;
   profile.limits.requestDeadlineMs = 5_000;
 }
 
-/** Clients that ask again for what was applied long ago. */
+/** Makes clients replay writes that were applied long ago. */
 function repeatedWrites(profile: Profile): void {
   profile.clients.requestIdChance = 1;
   profile.clients.repeatChance = 0.1;
   faults(profile, { kill: 3 }, 1_000);
 }
 
-/** Processes stand still for longer than the store remembers idempotency keys. */
+/** Pauses processes for longer than the cluster retains idempotency keys. */
 function standstills(profile: Profile): void {
   repeatedWrites(profile);
   Object.assign(profile.limits, { requestDeadlineMs: 2_000, idempotencyMs: 8_000 });
@@ -56,7 +56,7 @@ function standstills(profile: Profile): void {
   faults(profile, { pause: 3 }, 1_000);
 }
 
-/** Nothing but the faults of the fault profile takes long. */
+/** Minimizes all latencies, so that only the injected faults cause delays. */
 function swift(profile: Profile): void {
   Object.assign(profile.network, { delayMs: 1, jitterMs: 1 });
   Object.assign(profile.disk, { commitMs: 1, commitJitterMs: 2 });
@@ -64,14 +64,14 @@ function swift(profile: Profile): void {
   profile.controllers = 1;
 }
 
-/** Primaries without a lease, whose clients go on reading, while others take over. */
+/** Keeps clients reading from primaries without a read lease during a failover. */
 function cutOffReaders(profile: Profile): void {
   profile.awayMs = 3_000;
   profile.clients.keys = 3;
   faults(profile, { isolate: 3, twin: 3 }, 1_000);
 }
 
-/** The document is lost, or set back, when one worker alone has heard of new voters. */
+/** Loses or rolls back the persisted ring while only one worker knows the new voters. */
 function unheardRing(profile: Profile): void {
   swift(profile);
   profile.network.jitterMs = 20;
@@ -80,20 +80,20 @@ function unheardRing(profile: Profile): void {
   faults(profile, { ringLost: 1, drain: 4, kill: 2 }, 700);
 }
 
-/** Disks go back to what they were while others are away, so that few are left who know better. */
+/** Rolls disks back while other workers are down, so that few replicas can detect it. */
 function olderDisks(profile: Profile): void {
   profile.clients.keys = 3;
   Object.assign(profile, { workers: 3, awayMs: 1_500 });
   faults(profile, { olderImage: 6, kill: 4, killSeveral: 2 }, 300);
 }
 
-/** Machines that are stopped while others take over. */
+/** Suspends hosts for long enough to cause a failover. */
 function stoppedMachines(profile: Profile): void {
   profile.awayMs = 3_000;
   faults(profile, { suspend: 4 }, 1_500);
 }
 
-/** Beside faults after which epochs are needed, and disks are doubted. */
+/** Combines malicious peers with faults that require new epochs and cast suspicion on disks. */
 function hostilePeers(profile: Profile): void {
   faults(profile, { hostilePeer: 4, kill: 2, killController: 1 }, 500);
 }
@@ -111,7 +111,7 @@ const disagreement: Partial<Record<FaultKind, number>> = {
 const byRule: Partial<Record<MutationName, FaultProfile>> = {
   ...callFaultProfiles,
   ...markFaultProfiles,
-  // Two controllers see the same loss at the same time, and one of them alone gets the epoch.
+  // Two controllers detect the same failure simultaneously, and only one is allocated the epoch.
   'allocation-must-answer': (profile) => {
     swift(profile);
     slowDisks(profile);
@@ -141,7 +141,7 @@ const byRule: Partial<Record<MutationName, FaultProfile>> = {
     profile.awayMs = 500;
     return faults(profile, { ringLost: 2, kill: 3, drain: 1 }, 700);
   },
-  // A primary that was cut off has the longest log, and comes back when its successor is gone.
+  // A partitioned primary has the longest log, and returns when its successor is down.
   'choose-greatest-synced': (profile) => {
     swift(profile);
     Object.assign(profile, { plot: 'longTail', workers: 3, partitions: 1 });
@@ -202,7 +202,7 @@ const byRule: Partial<Record<MutationName, FaultProfile>> = {
   'no-lease-after-release': (profile) => {
     swift(profile);
     longLeases(profile);
-    // Leases on their way when others are released, and a fence that comes after them.
+    // Lease grants are in flight while other leases are released, and a fence follows them.
     profile.network.jitterMs = 8;
     profile.ringStore.delayMs = 60;
     profile.plot = 'cutOffHolder';
@@ -310,7 +310,7 @@ const byRule: Partial<Record<MutationName, FaultProfile>> = {
     repeatedWrites(profile);
     profile.limits.idempotencyKeysPerPartitionMax = 10;
   },
-  // Nobody is awake while the only worker is not.
+  // With a single worker, a pause stops the whole cluster.
   'awake-time-only': (profile) => {
     standstills(profile);
     Object.assign(profile, { replicationFactor: 1, workers: 1 });
@@ -374,7 +374,7 @@ export function faultProfileFor(rule: MutationName): FaultProfile {
   };
 }
 
-/** One rule for each fault profile there is: rules without one of their own share the plain one. */
+/** Returns one rule per fault profile. Rules without their own profile share the default one. */
 export function distinctFaultProfiles(): MutationName[] {
   const rules = [...Object.keys(ruleTexts), ...clientMutations] as MutationName[];
   const plain = rules.find((rule) => byRule[rule] === undefined);

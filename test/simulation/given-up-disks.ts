@@ -1,6 +1,6 @@
 /**
- * Disks that are away until a person accepts their loss, and that come back then. They may be the only ones
- * that hold what was acknowledged last: no program may delete that.
+ * Simulates disks that stay offline until an administrator confirms their loss, and then return. They may
+ * hold the only copy of the last acknowledged writes, which must never be deleted automatically.
  */
 import type { Version } from '../../core/protocol/operation.js';
 import { epochAt } from '../../core/replication/state/partition-log.js';
@@ -27,7 +27,7 @@ export class GivenUpDisks {
     return this.away.has(node);
   }
 
-  /** One of three is away for a while, and has missed something when it is all that is left. */
+  /** Stops the first voter so that it falls behind, then takes the others offline and restarts it. */
   begin([left, ...others]: readonly WorkerNode[]): void {
     if (left === undefined) return;
     left.stop('killed');
@@ -59,7 +59,10 @@ export class GivenUpDisks {
     this.away.clear();
   }
 
-  /** `lost`: calls whose outcome nobody can see any more. */
+  /**
+   * Checks that lost writes held by a returning disk were retained. `lost` lists the calls whose effects are
+   * gone.
+   */
   checker(lost: readonly HistoryCall[]): Finding {
     for (const { partition, result } of lost) {
       if (result.type !== 'applied') continue;

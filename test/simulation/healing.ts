@@ -1,10 +1,13 @@
-/** When is a cluster whole again? And what do its replicas hold then? */
+/** Determines whether the cluster has fully recovered, and collects the final state of its replicas. */
 import type { PartitionRecord } from '../../core/ring/ring-record.js';
 import type { FinalPartition, FinalReplica } from './checkers/final-state.js';
 import type { WorkerNode } from './worker-node.js';
 import type { World } from './world.js';
 
-/** What is still missing; undefined if every partition is fully replicated, served, and level everywhere. */
+/**
+ * Describes the first obstacle to recovery, or returns undefined if every partition is fully replicated,
+ * available and in sync.
+ */
 export function differenceFromWhole(world: World): string | undefined {
   const { ring, profile } = world;
   if (ring === null) return 'no ring';
@@ -80,7 +83,7 @@ function finalReplica({ id, disk }: WorkerNode, partition: number): FinalReplica
   };
 }
 
-/** Every replica in one line each, for the trace of a run that did not become whole. */
+/** Returns one line per replica, for the trace of a run that did not recover. */
 export function describeReplicas(world: World): string[] {
   return world.nodes.flatMap(({ id, run }) =>
     (run?.worker.inspect() ?? []).map((replica) => {

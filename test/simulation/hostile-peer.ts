@@ -1,7 +1,6 @@
 /**
- * Somebody who has the cluster's key and is wrong, or of ill will: a worker that no ring names, a controller
- * that nobody has started, a worker that tells of epochs that there cannot be. The cluster has to go on as if
- * it had said nothing.
+ * Simulates a faulty or malicious peer that has the cluster key: a worker that is not in the ring, a rogue
+ * controller, or a worker that reports out-of-range epochs. The cluster must ignore its messages.
  */
 import { encodeRing } from '../../core/protocol/ring-payload.js';
 import type { PeerMessage } from '../../core/protocol/peer-message.js';
@@ -32,7 +31,9 @@ export class HostilePeer {
     else this.visit(run, ring);
   }
 
-  /** Says what would take a disk's vote, its data, or the ring. */
+  /**
+   * Connects as a non-member and sends a message that could revoke a vote, erase data or replace the ring.
+   */
   private visit(run: WorkerRun, ring: RingRecord): void {
     const { scheduler } = this.world;
     const { storeId, bootCount } = run.identity;
@@ -62,7 +63,7 @@ export class HostilePeer {
     say([word]);
     scheduler.schedule(staysMs, 'hostile peer', () => {
       if (!run.process.alive) return;
-      // By now a worker that follows has told of its log, and is given an empty one.
+      // A worker that obeyed has reported its log by now. Tell it to truncate that log.
       const epochStarts = [{ epoch, firstSeq: 1 }];
       const positions = { cutTo: 0, previousSeq: 0, copyNumber: 0 };
       say([{ type: 'sync', partition, epoch, ...positions, entries: [], last: true, epochStarts }]);
@@ -104,7 +105,7 @@ function emptyAppend(partition: number, epoch: number): PeerMessage {
   return { type: 'append', partition, epoch, ...positions, wantsLease: false, entries: [] };
 }
 
-/** All partitions on workers that do not exist. */
+/** Returns a forged ring that assigns all partitions to nonexistent workers. */
 function forged(ring: RingRecord, epoch: number): RingRecord {
   const voters = ['x', 'y', 'z'].map((id) => ({ id, storeId: 's' }));
   const primary = { id: 'x', storeId: 's', bootCount: 1 };

@@ -1,7 +1,7 @@
 /**
- * A fault that does not end, in a cluster that is whole but for it: the rest has to make progress all the
- * same. Every partition is served, requests through workers that the fault leaves alone succeed, and where
- * enough workers are left they take over what a lost one held.
+ * Injects one permanent fault into an otherwise healthy cluster, which must still make progress: every
+ * partition is available, requests through unaffected workers succeed, and the replicas of a dead worker are
+ * rebuilt if enough workers remain.
  */
 import type { LastingFault } from './profile.js';
 import type { Random } from './random.js';
@@ -11,9 +11,9 @@ import type { World } from './world.js';
 const forEver = 1e9;
 
 export class BrokenPart {
-  /** Gone for the others: it neither serves nor keeps a vote where somebody can take it. */
+  /** The dead worker, if any. It must not remain a primary, nor a voter if it can be replaced. */
   private readonly lost: WorkerNode | null;
-  /** Workers that the fault leaves alone. */
+  /** Workers that the fault does not affect. */
   readonly others: WorkerNode[];
 
   constructor(
@@ -59,7 +59,7 @@ export class BrokenPart {
     }
   }
 
-  /** What the rest of the cluster has not managed yet; undefined if all is well beside the fault. */
+  /** Describes the first obstacle to recovery, or returns undefined if the rest of the cluster is healthy. */
   difference(): string | undefined {
     const { ring, nodes, profile } = this.world;
     for (const [partition, record] of (ring?.partitions ?? []).entries()) {

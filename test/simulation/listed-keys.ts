@@ -1,6 +1,6 @@
 /**
- * Listings as the checkers see them: each key that lies on a page was read, and was there or was not. So a
- * listing has to fit the history of each key like any other read.
+ * Converts listings to reads for the checkers. Each key in the range of a page counts as read, whether
+ * present or absent, and must fit that key's history.
  */
 import { rangeOfPrefix } from '../../core/protocol/key-range.js';
 import { keyText } from '../../core/protocol/entry.js';
@@ -27,7 +27,7 @@ export function chooseQuery(random: Random): RangeQuery {
   };
 }
 
-/** `keys`: how many the clients use, from `k1` on. */
+/** Returns the reads that a page implies. `keys` is the number of keys in use, starting at `k1`. */
 export function readsIn(
   { range, isReverse }: RangeQuery,
   { rows, next }: RangePart,

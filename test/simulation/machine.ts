@@ -1,11 +1,10 @@
 /**
- * A simulated machine and the process on it. The machine has the clocks, and both outlive the process: the
- * monotonic one runs at nearly the right rate and stands still while the machine is suspended, the wall clock
- * also jumps. Where a hypervisor stops the machine, the wall clock stands still too.
+ * A simulated host and its process. The host owns both clocks, which outlive the process. The monotonic clock
+ * drifts slightly and stops while the host is suspended. The wall clock can also jump, and stops too when a
+ * hypervisor freezes the host.
  *
- * A process is entered for everything that happens to it. While it is paused, or hangs in the middle of a
- * call, what should have entered it waits in order; once it was killed nothing enters it and nothing it still
- * does has an effect.
+ * Every event reaches a process through `enter`. Events queue in order while the process is paused or hangs
+ * inside a call. A killed process receives no events, and its remaining actions have no effect.
  */
 import { AssertionError } from '../../core/assert.js';
 import type { Random } from './random.js';
@@ -13,13 +12,13 @@ import { SimulationFailure } from './scheduler.js';
 import type { Scheduler } from './scheduler.js';
 
 export interface ClockProfile {
-  /** Clock rates differ from the true one by at most this part. */
+  /** Maximum clock drift, as a fraction of the true rate. */
   driftMax: number;
-  /** What wall clocks show at the beginning, in milliseconds since 1970. */
+  /** The initial wall clock time, in milliseconds since the Unix epoch. */
   clockSetAt: number;
 }
 
-/** What stands still: nothing but the process, the monotonic clock with it, or both clocks. */
+/** The extent of a pause: only the process, also the monotonic clock, or also both clocks. */
 export type Standstill = 'process' | 'monotonic' | 'bothClocks';
 
 export class Machine {
@@ -62,7 +61,7 @@ export class Machine {
     this.wallStopped = withWall;
   }
 
-  /** A wall clock that stood still is late from then on, until somebody sets it. */
+  /** Resumes the host. A wall clock that was stopped stays behind until it is corrected, if ever. */
   wakeUp(): void {
     if (this.suspendedAt === null) return;
     const stoodMs = this.scheduler.now - this.suspendedAt;
@@ -83,7 +82,7 @@ const backlogMax = 200_000;
 
 export class SimulatedProcess {
   alive = true;
-  /** Called after everything that entered the process: what it has to say goes out. */
+  /** Sends the buffered output of the process. Called after each event. */
   flush: () => void = () => undefined;
   /** Wraps everything that the process executes. */
   runInContext: (run: () => void) => void = (run) => run();
@@ -114,12 +113,12 @@ export class SimulatedProcess {
     return this.scheduler.now < this.pausedUntil || this.running;
   }
 
-  /** Nothing has come out of the process since then, because it was paused. */
+  /** Whether the process is unresponsive, because it is dead or paused. */
   get silent(): boolean {
     return !this.alive || this.scheduler.now < this.pausedUntil;
   }
 
-  /** `unordered`: after a pause it may come before what had arrived earlier on other connections. */
+  /** Runs an event in the process. After a pause, an `unordered` event may overtake earlier ones. */
   enter(run: () => void, unordered = false): void {
     if (!this.alive) return;
     if (this.paused) {
@@ -131,17 +130,17 @@ export class SimulatedProcess {
     this.drainBacklog();
   }
 
-  /** For once, after what has entered the process now. */
+  /** Runs a callback once, after the current event. */
   defer(run: () => void): void {
     this.deferred.push(run);
   }
 
-  /** An event on the process's own behalf; lost with the process. */
+  /** Schedules an event in the process. It is dropped if the process dies first. */
   later(delayMs: number, label: string, run: () => void): void {
     this.scheduler.schedule(delayMs, label, () => this.enter(run));
   }
 
-  /** SIGSTOP, or the whole machine. */
+  /** Pauses the process, as SIGSTOP does, or suspends the whole host. */
   pause(durationMs: number, standstill: Standstill): void {
     if (!this.alive) return;
     this.pausedUntil = Math.max(this.pausedUntil, this.scheduler.now + durationMs);
@@ -161,7 +160,7 @@ export class SimulatedProcess {
     if (this.alive && !this.running) this.drainBacklog();
   }
 
-  /** Stops in the middle of the call that is being made; the rest of the world goes on. */
+  /** Blocks inside the current call while the rest of the simulation continues. */
   hang(durationMs: number): void {
     if (this.scheduler.hangingUntil !== null || !this.running || !this.alive) return;
     this.scheduler.hangingUntil = this.scheduler.now + durationMs;
@@ -202,7 +201,9 @@ export class SimulatedProcess {
     }
   }
 
-  /** The end of a tick of the event loop: often other events of the same tick come before it. */
+  /**
+   * Runs deferred work at the end of the event loop iteration, often after other events of that iteration.
+   */
   private runDeferredSoon(): void {
     if (this.deferred.length === 0 || this.deferredDue) return;
     if (this.random.chance(0.3)) return this.runDeferred();

@@ -1,7 +1,7 @@
 /**
- * The simulation's command line. `--seeds N` runs many seeds and counts them, `--seed S` replays one,
- * `--fault-profiles` runs the sharpest mixes of faults, `--planted-bugs` plants one bug after another and
- * tells how many seeds it took to notice.
+ * Command-line entry point of the simulation. `--seeds N` runs a batch of seeds, `--seed S` replays one,
+ * `--fault-profiles` runs the targeted fault profiles, and `--planted-bugs` applies each mutation in turn and
+ * reports how many seeds were needed to detect it.
  */
 import { Command, InvalidArgumentError } from 'commander';
 import { runJob } from './batch.js';
@@ -35,7 +35,7 @@ function wholeNumber(text: string): number {
   return value;
 }
 
-/** The planted bugs whose name contains the text. */
+/** Returns the mutations whose name contains `text`. */
 function bugsNamed(text: string): PlantedBug[] {
   const bugs = findPlantedBugs();
   const found = bugs.filter((bug) => nameOf(bug).includes(text));
@@ -52,7 +52,7 @@ async function replay(seed: number, options: Options): Promise<boolean> {
   return result.failure === null;
 }
 
-/** Seeds of their own profile, each of which may bring about whatever the store promises to bear. */
+/** Runs seeds with their own random profiles, which may inject any fault that the cluster must tolerate. */
 async function runMany(options: Options): Promise<boolean> {
   const { from, seeds = 200 } = options;
   const jobs = Array.from({ length: seeds }, (_, index) => ({
@@ -69,7 +69,7 @@ async function runMany(options: Options): Promise<boolean> {
   return failed === 0 && missing.length === 0;
 }
 
-/** The sharpest faults there are make planted bugs show; without a bug the product has to bear them. */
+/** Runs the fault profiles that expose mutations. Without a mutation, they must pass. */
 async function runFaultProfiles(options: Options): Promise<boolean> {
   const { from, seeds = 3 } = options;
   const jobs = distinctFaultProfiles().flatMap((rule) =>

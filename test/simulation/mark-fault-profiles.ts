@@ -1,4 +1,4 @@
-/** Faults for the rules of marks, and of what is restored up to one. */
+/** Fault profiles for the safety rules of consistent cuts, the log archive and restores. */
 import type { RuleName } from '../../core/rules.js';
 import { faults } from './fault-parts.js';
 import type { FaultProfile } from './fault-parts.js';
@@ -11,7 +11,7 @@ function marks(profile: Profile): void {
   profile.clients.count = 6;
 }
 
-/** The log is archived, and the workers forget theirs at once. */
+/** Enables the log archive, and makes workers compact their logs early. */
 function archived(profile: Profile): void {
   profile.logEveryMs = 300;
   profile.partitions = 4;
@@ -20,13 +20,13 @@ function archived(profile: Profile): void {
 }
 
 export const markFaultProfiles: Partial<Record<RuleName, FaultProfile>> = {
-  // The word to let go comes late, to some.
+  // The command to resume writes reaches some workers late.
   'mark-needs-hold': (profile) => {
     marks(profile);
     Object.assign(profile.network, { delayMs: 1, jitterMs: 1, reorderChance: 0.2, lateMs: 300 });
     faults(profile, { slowLink: 2 }, 2_000);
   },
-  // Primaries that the controller reaches, and their backups do not; then they are killed.
+  // Primaries are reachable from the controller but not from their followers, and are then killed.
   'mark-needs-commit': (profile) => {
     marks(profile);
     Object.assign(profile.limits, { leaseMs: 3_000, fenceMs: 3_500, requestDeadlineMs: 5_000 });
@@ -41,7 +41,7 @@ export const markFaultProfiles: Partial<Record<RuleName, FaultProfile>> = {
     archived(profile);
     faults(profile, { kill: 1 }, 1_000);
   },
-  // Workers and controllers are killed while the store is made anew.
+  // Workers and controllers are killed during the restore.
   'restored-before-ring': (profile) => {
     profile.restoresAll = true;
     profile.clockSetAt = inUse;

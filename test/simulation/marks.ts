@@ -1,4 +1,4 @@
-/** Marks that are taken while clients work and faults happen, as backups take them. */
+/** Takes consistent cuts, as backups do, during client traffic and fault injection. */
 import type { Mark } from '../../core/backup/mark.js';
 import type { Random } from './random.js';
 import type { World } from './world.js';
@@ -13,7 +13,7 @@ export class Marks {
 
   start(): void {
     const { markEveryMs, restoresAll, losesMost } = this.world.profile;
-    // What is below a mark and what is not changes when a store is restored, or a loss accepted.
+    // A restore or accepted data loss reuses log positions, which invalidates earlier cuts.
     if (markEveryMs === 0 || restoresAll || losesMost) return;
     this.world.scheduler.schedule(this.random.between(0.5, 1.5) * markEveryMs, 'mark', () => {
       this.take();

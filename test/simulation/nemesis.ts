@@ -1,7 +1,7 @@
 /**
- * Brings the faults of a seed about, one after another, at random times. It takes only what the store
- * promises to bear: of the voters of a partition never more disks are destroyed than leave every commit
- * quorum one, and a disk goes back to an older image only where the others have seen a newer run of it.
+ * Injects the faults of a seed at random times. It injects only faults that the cluster must tolerate: every
+ * commit quorum keeps at least one intact disk, and a disk is rolled back only if other workers have seen a
+ * later boot of it.
  */
 import { mayLose } from './bearable-loss.js';
 import { present } from './present.js';
@@ -22,7 +22,7 @@ export class Nemesis {
   private resting = false;
   private readonly leaving = new Set<WorkerRun>();
   private readonly images = new Map<WorkerNode, KeptDisk>();
-  /** Of faults that are there now. */
+  /** Callbacks that end the currently active faults. */
   private readonly ends = new Set<() => void>();
   private readonly kinds: FaultKind[];
   private readonly places: string[];
@@ -71,7 +71,7 @@ export class Nemesis {
     });
   }
 
-  /** Nothing more happens; what is there now ends in its time. */
+  /** Stops injecting new faults. Active faults end on schedule. */
   rest(): void {
     this.resting = true;
   }
@@ -80,7 +80,7 @@ export class Nemesis {
     this.active = false;
     this.mixUps.putRight();
     this.plot.setActive(false);
-    // Who was asked to leave has to go before it can come back.
+    // A worker that is shutting down must exit before it can rejoin.
     for (const run of this.leaving) if (run.node.run === run) this.kill(run.node, 50);
     for (const end of this.ends) end();
     this.ends.clear();
@@ -110,7 +110,7 @@ export class Nemesis {
     return present(this.kinds[0]);
   }
 
-  /** One fault now. Does nothing where it is not possible at the moment. */
+  /** Injects one fault now. Does nothing if the fault is not currently possible. */
   strike(kind: FaultKind): void {
     if (this.world.scheduler.tracing) this.world.note('fault', kind);
     const node = this.random.pick(this.world.nodes);
@@ -188,7 +188,7 @@ export class Nemesis {
     });
   }
 
-  /** How long something stays away. */
+  /** Returns a random outage duration, in milliseconds. */
   away(): number {
     return 20 - Math.log(1 - this.random.next()) * this.world.profile.awayMs;
   }
@@ -215,14 +215,14 @@ export class Nemesis {
 
   private pause(node: WorkerNode, suspend: boolean): void {
     this.count(suspend ? 'machine suspended' : 'process paused');
-    // Short ones are what a machine that is moved or copied while it runs knows.
+    // Short suspensions model a live migration or snapshot of a virtual machine.
     const isShort = suspend && this.random.chance(0.5);
     const durationMs = isShort ? this.random.between(20, 300) : suspend ? 300 + this.away() : this.away();
     if (suspend) this.suspend(node.run, durationMs);
     else node.run?.process.pause(durationMs, 'process');
   }
 
-  /** Who was cut off has its leases for a moment yet: a clock that stands still then makes them last. */
+  /** May suspend a just-partitioned worker while it still has read leases, which a stopped clock prolongs. */
   private freezeSoon(run: WorkerRun | null): void {
     if (run === null || !this.random.chance(0.3)) return;
     const { scheduler, profile } = this.world;
@@ -234,8 +234,8 @@ export class Nemesis {
   }
 
   /**
-   * A hypervisor stops a machine without a trace: both of its clocks go on where they stood. Reads that are
-   * confirmed bear that; a lease bears it for less than it takes off for clocks that drift.
+   * Suspends a host. A hypervisor may freeze it undetectably, stopping both clocks. Quorum reads tolerate
+   * that; read leases tolerate it only within their drift margin.
    */
   private suspend(run: WorkerRun | null, durationMs: number): void {
     const { reads, leasesMeetStoppedClocks, limits } = this.world.profile;
@@ -245,11 +245,13 @@ export class Nemesis {
     run?.process.pause(isForLong ? durationMs : limits.leaseMarginMs / 4, 'bothClocks');
   }
 
-  /** Without other voters the older process could go on writing to a volume that it has no more. */
+  /**
+   * Starts a second process on a copy of the disk. Skipped at replication factor 1, where nothing would stop
+   * the old process from writing to its detached volume.
+   */
   private twin(node: WorkerNode): void {
     if (node.run === null || node.olderTwin !== null || this.world.profile.replicationFactor === 1) return;
-    // A copy made in the middle of a commit would lack what the original is then told is durable: an older
-    // image.
+    // A copy made during a commit would lack data that the original then reports as durable, making it stale.
     if (node.disk.isCommitting) return;
     this.count('twin');
     const engine = this.world.newEngine();
@@ -266,8 +268,7 @@ export class Nemesis {
       return;
     }
     this.count('disk full');
-    // It fills up while the worker watches, or from one moment to the next; and it may stop before the last
-    // byte.
+    // The disk fills gradually, so that the worker notices, or instantly. It may stop short of being full.
     const watched = this.random.chance(0.5);
     const afterMs = watched ? this.random.between(0, 2_000) : 0;
     disk.low = watched;
@@ -280,7 +281,7 @@ export class Nemesis {
     if (node.disk.engine.damageRow(this.random)) this.count('row damaged');
   }
 
-  /** An entry of the log is corrupted while the machine is off: the next start finds it. */
+  /** Corrupts a log entry while the host is off. The next start detects it. */
   private damageLog(node: WorkerNode): void {
     if (node.run === null || !this.mayLose(node)) return;
     const { engine } = node.disk;
@@ -319,13 +320,13 @@ export class Nemesis {
     this.later(1_000 + 2 * this.away(), () => this.world.setWish(node, 'stay'));
   }
 
-  /** They are of a time that never was. */
+  /** Discards the disk snapshots, which belong to an abandoned timeline. */
   forgetImages(): void {
     this.mixUps.forgetImages();
     this.images.clear();
   }
 
-  /** From time to time an image of a disk is kept, to come back to it. */
+  /** Occasionally takes a disk snapshot for a later rollback. */
   private keepImage(): void {
     const { rollBack, forgetRun, olderImage } = this.world.profile.faultWeights;
     const wanted = rollBack !== undefined || forgetRun !== undefined;
@@ -348,8 +349,8 @@ export class Nemesis {
     }
     const kept = this.images.get(node);
     if (kept?.storeId !== engine.storeId || !this.isKnownToAll(node)) return;
-    // An image of an earlier run shows in the count of boots, one of this run only in what others saw
-    // acknowledged.
+    // The boot count reveals a snapshot from an earlier boot. Only the acknowledgements that peers have seen
+    // reveal one from the current boot.
     const earlierRun = kept.starts < node.starts;
     if (earlierRun !== (kind === 'rollBack')) return;
     this.images.delete(node);
@@ -360,13 +361,12 @@ export class Nemesis {
     this.world.invariants.storeRestored(engine.storeId);
     engine.restore(kept.image);
     this.world.restartLater(node, 20);
-    // An older disk that nobody can tell from a newer one is beyond what is promised: the others stay for a
-    // moment.
+    // An undetectable rollback is outside the guarantees, so keep the other workers up for a moment.
     this.resting = true;
     this.later(1_500, () => (this.resting = false));
   }
 
-  /** Every other worker is there and has noted the present run of this one. */
+  /** Returns whether every other worker is up and has recorded the current boot of `node`. */
   private isKnownToAll(node: WorkerNode): boolean {
     const bootCount = node.run?.identity.bootCount ?? 0;
     if (!this.world.network.isWhole || !(this.world.ring?.partitions ?? []).every(isSettled)) return false;
@@ -382,7 +382,7 @@ export class Nemesis {
   }
 
   private mayLose(node: WorkerNode): boolean {
-    // Under another's name nobody can say what is on a disk.
+    // While disks are swapped, a worker's name does not determine the data on its disk.
     return !this.mixUps.isSwapped && mayLose(this.world, node);
   }
 }

@@ -1,11 +1,11 @@
-/** Faults between machines: cut off on both sides or on one, slow, or a stream that breaks. */
+/** Injects network faults: two-way and one-way partitions, slow links and broken connections. */
 import type { Random } from './random.js';
 import type { World } from './world.js';
 
 export type NetworkFault = 'partition' | 'isolate' | 'oneWay' | 'partial' | 'slowLink' | 'breakStream';
 
 interface Dependencies {
-  /** Runs this when the fault ends. */
+  /** Schedules `run` for the end of the fault. */
   later(run: () => void): void;
   cutOff(place: string): void;
 }

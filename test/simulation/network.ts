@@ -1,23 +1,23 @@
 /**
- * The simulated network: one stream per pair of processes that want one, and every way in which it can fail.
- * Links delay, and in some runs lose, double and reorder; directions are blocked one by one, so that
- * partitions may be partial or one-way. A stream breaks when one end has heard nothing for `silentMs`, or
- * when the process at the other end dies.
+ * The simulated network, with one connection per pair of communicating processes. Links delay frames and, in
+ * some runs, drop, duplicate and reorder them. Each direction is blocked separately, so partitions can be
+ * partial or one-way. A connection breaks when one end receives nothing for `silentMs`, or when the remote
+ * process dies.
  *
- * What is sent is bytes: processes share nothing.
+ * Frames are serialized to bytes, so processes share no state.
  */
 import type { Coverage } from './coverage.js';
 import type { SimulatedProcess } from './machine.js';
 import type { Random } from './random.js';
 import type { Scheduler } from './scheduler.js';
 
-/** One run of a process, as the network sees it. */
+/** One boot of a process, as seen by the network. */
 export interface Endpoint {
   readonly name: string;
-  /** Where it runs: what is blocked and slowed down is the way between two places. */
+  /** The host of the process. Blocking and delays apply to the link between two hosts. */
   readonly place: string;
   readonly process: SimulatedProcess;
-  /** To whom it keeps a stream. */
+  /** Names of the peers to which the process maintains a connection. */
   readonly wanted: Set<string>;
   connected(peer: Endpoint): void;
   disconnected(peer: Endpoint): void;
@@ -26,11 +26,13 @@ export interface Endpoint {
 
 export interface Frame {
   bytes: Uint8Array;
-  /** May be delivered twice: what TCP never does, and what the replication itself has to bear. */
+  /**
+   * Whether the frame may be duplicated. TCP never does that, but the replication protocol must tolerate it.
+   */
   repeatable: boolean;
   /**
-   * May reach a newer run of the process that it was meant for, as orders do that another worker passes on.
-   * Anything else is tied to the two runs that have the stream.
+   * Whether the frame may reach a later boot of its recipient, as relayed commands can. Other frames are tied
+   * to the two boots that share the connection.
    */
   outlivesRun?: boolean;
 }
@@ -41,7 +43,7 @@ export interface NetworkProfile {
   lossChance: number;
   duplicateChance: number;
   reorderChance: number;
-  /** Reordered and doubled frames come up to this much later. */
+  /** Maximum extra delay of reordered and duplicated frames, in milliseconds. */
   lateMs: number;
   silentMs: number;
 }
@@ -84,7 +86,7 @@ export class Network {
     this.endpoints.set(endpoint.name, endpoint);
   }
 
-  /** The process is gone. `reset`: its machine still answers, so that its peers notice at once. */
+  /** Removes a terminated process. With `reset`, its host is still up, so peers notice immediately. */
   detach(endpoint: Endpoint, reset: boolean): void {
     if (this.endpoints.get(endpoint.name) === endpoint) this.endpoints.delete(endpoint.name);
     for (const stream of [...this.streams.values()]) {
@@ -103,7 +105,7 @@ export class Network {
     return this.endpoints.get(name);
   }
 
-  /** Who is at the other end of the stream, as `from` sees it. */
+  /** Returns the remote endpoint, or null if the connection is not open on the side of `from`. */
   private otherEnd(from: Endpoint, to: string): Endpoint | null {
     const stream = this.streams.get(pairKey(from.name, to));
     if (stream === undefined) return null;
@@ -142,18 +144,18 @@ export class Network {
     this.slowMs.set(`${from}>${to}`, byMs);
   }
 
-  /** Everybody reaches everybody. */
+  /** Whether no link is blocked. */
   get isWhole(): boolean {
     return this.blocked.size === 0;
   }
 
-  /** Everybody reaches everybody again, at full speed. */
+  /** Removes all blocks and extra delays. */
   heal(): void {
     this.blocked.clear();
     this.slowMs.clear();
   }
 
-  /** Breaks the stream of two processes that reach each other: they will have a new one. */
+  /** Breaks the connection between two processes, which then reconnect. */
   breakStream(x: string, y: string): void {
     const stream = this.streams.get(pairKey(x, y));
     if (stream === undefined) return;
@@ -161,7 +163,7 @@ export class Network {
     this.close(stream, stream.b);
   }
 
-  /** How long a packet takes now. */
+  /** Returns a random packet delay for the link, in milliseconds. */
   delay(from: string, to: string): number {
     const { delayMs, jitterMs } = this.profile;
     const tail = -Math.log(1 - this.random.next()) * jitterMs;
@@ -193,7 +195,7 @@ export class Network {
     });
   }
 
-  /** Connects who wants to be, and ends streams on which one end hears nothing. */
+  /** Closes unresponsive connections and opens missing ones. */
   private monitor(): void {
     for (const stream of [...this.streams.values()]) {
       this.watchSilence(stream, stream.a, stream.b);
@@ -231,7 +233,7 @@ export class Network {
     return this.endpoints.get(endpoint.name) === endpoint;
   }
 
-  /** The stream ends at this end. */
+  /** Closes the connection at one end. */
   private close(stream: Stream, at: Endpoint): void {
     const other = stream.a === at ? stream.b : stream.a;
     const wasOpen = stream.a === at ? stream.openAtA : stream.openAtB;

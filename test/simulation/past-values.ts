@@ -1,11 +1,11 @@
-/** What a store says that a key had in a version is held against what was written in it. */
+/** Validates version history reads against the values that were written. */
 import type { HistoryResult } from '../../core/protocol/history.js';
 import type { Version } from '../../core/protocol/operation.js';
 import type { HistoryCall } from './checkers/history.js';
 import { SimulationFailure } from './scheduler.js';
 import { valueText } from './storage/value-text.js';
 
-/** `version`: one that a client was told of, so it is committed. */
+/** Checks the result of reading `version`, which was returned to a client and is therefore committed. */
 export function checkPast(
   history: readonly HistoryCall[],
   key: string,

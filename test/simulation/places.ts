@@ -1,6 +1,6 @@
 /**
- * The places where shipping code asks `holds('rule')`. They are read from the compiled files, so that each
- * new one is found by itself, and each is a planted bug of its own: what asks is known by the stack.
+ * Finds the sites where production code calls `holds('rule')`. They are read from the compiled files, so new
+ * sites are found automatically. Each site is a separate mutation, identified at run time by the call stack.
  */
 import { readFileSync, readdirSync } from 'node:fs';
 import path from 'node:path';
@@ -10,14 +10,16 @@ import type { RuleName } from '../../core/rules.js';
 
 export interface Place {
   rule: RuleName;
-  /** The file and the function that ask; with a number where one function asks more than once. */
+  /** The calling file and function, with a number if the function has several calls for the rule. */
   name: string;
   /** File, line and column of the compiled call. */
   position: string;
 }
 
 const compiled = fileURLToPath(new URL('../../', import.meta.url));
-/** A line of a comment, which the compiler keeps; a function or method that begins; a question. */
+/**
+ * Matches a comment line (which the compiler keeps), the start of a function or method, or a `holds` call.
+ */
 const landmark = new RegExp(
   [
     /^\s*(?:\/?\*|\/\/).*$/,
@@ -63,7 +65,9 @@ export function placesIn(file: string, text: string): Place[] {
   return places;
 }
 
-/** For `breakRule`: whether it is this place that asks. Call from within `holds` alone. */
+/**
+ * Returns a predicate for `breakRule` that tests whether this site is the caller. Valid only inside `holds`.
+ */
 export function asksAt({ position }: Place): () => boolean {
   return () => {
     const { stackTraceLimit } = Error;

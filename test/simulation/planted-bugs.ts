@@ -1,6 +1,6 @@
 /**
- * The planted bugs: each rule broken in one of the places that ask for it, and each rule that is asked for in
- * several places broken in all of them at once.
+ * Lists the mutations: each safety rule is disabled at each of its enforcement sites, and a rule with several
+ * sites is also disabled at all of them together.
  */
 import { breakRule, ruleTexts } from '../../core/rules.js';
 import type { RuleName } from '../../core/rules.js';
@@ -12,7 +12,7 @@ import type { FaultProfile, MutationName } from './fault-parts.js';
 
 export interface PlantedBug {
   rule: MutationName;
-  /** Null: everywhere. */
+  /** The site at which the rule is disabled; null for all sites. */
   place: Place | null;
 }
 
@@ -35,7 +35,9 @@ export function plant({ rule, place }: PlantedBug): void {
   else breakRule(rule, asksAt(place));
 }
 
-/** Only the storage that ships comes to the places in its own files. */
+/**
+ * Returns the fault profile of a mutation. Sites in `node/storage/` require the production storage engine.
+ */
 export function faultProfileOf({ rule, place }: PlantedBug): FaultProfile {
   const faultProfile = faultProfileFor(rule);
   if (place?.name.startsWith('node/storage/') !== true) return faultProfile;

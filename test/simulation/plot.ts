@@ -1,6 +1,6 @@
 /**
- * Faults that wait for the one moment in which they hurt, where chance would need too many seeds. A plot
- * listens to what the workers say and strikes at that moment; everything else of the run is as chance has it.
+ * Targeted faults whose timing random injection would need too many seeds to hit. A plot observes the
+ * messages that workers send and injects its fault at the critical moment. The rest of the run stays random.
  */
 import type { WorkerReport } from '../../core/protocol/control-message.js';
 import type { PeerMessage } from '../../core/protocol/peer-message.js';
@@ -11,22 +11,24 @@ import type { World } from './world.js';
 export type Said = PeerMessage | WorkerReport;
 type LeaseRelease = Extract<PeerMessage, { type: 'releaseLeases' }>;
 
-/** A new primary has leases by then, and the old one has granted none for a whole lease. */
+/**
+ * Delay after which the new primary has read leases, and the old one has granted none for a lease duration.
+ */
 const movedMs = 300;
 const onTheirWayMs = 20;
-/** What a successor has committed is still shorter than what the old primary could not. */
+/** Delay after which the successor's log is still shorter than the old primary's uncommitted tail. */
 const begunMs = 10;
-/** For longer than the controller waits for progress. */
+/** Longer than the controller waits for sync progress. */
 const strandedMs = 1_500;
 const farMs = 100;
 const lateMs = 1_000;
-/** A successor serves by then, and the leases of the fault profile have run out. */
+/** Delay after which a successor is serving and the fault profile's read leases have expired. */
 const muteMs = 5_000;
 
 export class Plot {
   private active = false;
   private busy = false;
-  /** Whom nobody hears, and in which epoch it leads. */
+  /** The primary whose outgoing messages are blocked, and its epoch. */
   private tail: { primary: string; epoch: number; partition: number } | null = null;
 
   constructor(
@@ -41,7 +43,7 @@ export class Plot {
     this.active = active;
     const { nodes, network, profile } = this.world;
     if (!active || profile.plot !== 'strandedLeader') return;
-    // Orders of the controller overtake what primaries have handed out.
+    // Let controller commands overtake the entries that primaries replicate.
     for (const from of nodes) for (const to of nodes) network.slowDown(from.id, to.id, farMs);
   }
 
@@ -55,8 +57,8 @@ export class Plot {
   }
 
   /**
-   * The primary that holds writes back and gave its leases back is cut off before it hears of a fence, but
-   * not before the acknowledgements have come that were on their way.
+   * Partitions a primary that has paused writes and released its read leases, before it receives a fence but
+   * after the in-flight acknowledgements have arrived.
    */
   private cutOffSoon(run: WorkerRun, said: Extract<WorkerReport, { type: 'writesPaused' }>): void {
     if (said.items.every(({ refused }) => refused !== '')) return;
@@ -65,7 +67,7 @@ export class Plot {
     });
   }
 
-  /** Who has just been chosen reaches the controller, and for a while nobody whom it could make level. */
+  /** Temporarily partitions a newly selected leader from the other workers, but not from the controller. */
   private strand(run: WorkerRun): void {
     const { network, nodes, scheduler } = this.world;
     const others = nodes.filter(({ id }) => id !== run.place).map(({ id }) => id);
@@ -84,8 +86,8 @@ export class Plot {
   }
 
   /**
-   * What a primary is told comes late, and then nobody hears it any more: the last acknowledgements reach it
-   * long after their requests were sent.
+   * Delays messages to a primary and then blocks messages from it, so that its last acknowledgements arrive
+   * long after the requests were sent.
    */
   private mute(partition: number): void {
     const { network, nodes, controllers, scheduler, ring } = this.world;
@@ -106,8 +108,8 @@ export class Plot {
   }
 
   /**
-   * Nobody hears a primary any more, while it takes writes that it cannot commit. When a successor has
-   * committed its first ones, it dies, and the old primary is back: its log is the longest.
+   * Blocks messages from a primary while it accepts writes that it cannot commit. Once a successor has
+   * committed its first entries, the successor is killed and the old primary returns with the longest log.
    */
   private growTail(partition: number, epoch: number): void {
     const { network, nodes, controllers, scheduler, ring } = this.world;
@@ -133,8 +135,9 @@ export class Plot {
   }
 
   /**
-   * A primary gives its leases back; later its successor, whose leases come from the third voter alone, is
-   * cut off, and in the same moment that voter gets the old message once more.
+   * Replays a stale lease release. After a primary releases its read leases, its successor gets leases only
+   * from the third voter. The successor is then partitioned just as that voter receives the old release
+   * again.
    */
   private holdBack(run: WorkerRun, said: LeaseRelease): void {
     const { scheduler, network, profile } = this.world;

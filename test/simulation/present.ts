@@ -1,4 +1,4 @@
-/** What has to be there: for lookups that cannot fail unless the simulator itself is wrong. */
+/** Non-null assertion for lookups that can fail only through a bug in the simulator. */
 export function present<T>(value: T | null | undefined): T {
   if (value === undefined || value === null) throw new Error('something that must be there is missing');
   return value;

@@ -1,7 +1,6 @@
 /**
- * What one seed is made of: the size of the cluster, the limits, the storage, and its own mix and intensity
- * of faults ("swarm testing"): runs in which few kinds of faults happen often find what a bit of everything
- * does not.
+ * Generates the profile of a seed: cluster size, limits, storage engine, and the mix and intensity of faults.
+ * This is swarm testing: runs with a few frequent fault kinds find bugs that a uniform mix misses.
  */
 import type { ReadRight } from '../../core/replication/primary/read-lease.js';
 import { defaultLimits, limitProblems } from '../../core/limits.js';
@@ -47,12 +46,12 @@ export const faultKinds = [
   'hostilePeer',
 ] as const;
 /**
- * `forgetRun`: back to an older image of the same run. Only fault profiles ask for it: nobody can tell such a
- * disk if nothing on it was acknowledged.
+ * A kind of fault. `forgetRun` rolls a disk back within one boot. Only fault profiles use it, because the
+ * rollback is undetectable if none of the lost writes was acknowledged.
  */
 export type FaultKind = (typeof faultKinds)[number] | 'forgetRun';
 
-/** `parted`: two workers do not reach each other. `deaf`: one of them does not hear the other. */
+/** Permanent faults. `parted` blocks the link between two workers both ways, and `deaf` one way. */
 export const lastingFaults = ['down', 'cutOff', 'frozen', 'full', 'parted', 'deaf'] as const;
 export type LastingFault = (typeof lastingFaults)[number];
 
@@ -65,13 +64,13 @@ export interface ClientProfile {
   thinkMs: number;
   callsMax: number;
   valueBytes: number;
-  /** Of writes with an idempotency key. */
+  /** The probability that a write has an idempotency key. */
   requestIdChance: number;
-  /** Of calls that ask once more for a write that was applied. */
+  /** The probability that a call replays an applied write. */
   repeatChance: number;
   /** The probability that a call is a listing, and that it is a read of an earlier version. */
   listChance: number;
-  /** 1: a good third of all writes has a precondition; below 0.36 each has. */
+  /** Controls preconditions: at 1, about a third of all writes have one; below 0.36, all do. */
   unconditionalPart: number;
 }
 
@@ -88,46 +87,46 @@ export interface Profile extends ClockProfile {
   ringStore: RingStoreProfile;
   clients: ClientProfile;
   applications: ApplicationProfile;
-  /** Of each direction between two places: as slow as a bad day from the beginning. */
+  /** The probability that a direction of a link is slow from the start. */
   slowLinkChance: number;
   faultWeights: Partial<Record<FaultKind, number>>;
-  /** Who may do what changes all the time. */
+  /** Whether the access policy changes continually. */
   changesAccess: boolean;
-  /** The wall clock of every worker jumps by hours, once. */
+  /** Whether each worker's wall clock jumps once by several hours. */
   clocksJump: boolean;
-  /** A plot that follows what the workers say (see `Plot`); null in a run of chance alone. */
+  /** The targeted fault to inject (see `Plot`); null for random faults only. */
   plot: PlotKind | null;
-  /** Mean time between two marks; 0 for none. */
+  /** Mean time between consistent cuts; 0 for none. */
   markEveryMs: number;
-  /** Between two marks of the archived log; 0 if none is kept. */
+  /** Time between restore points of the log archive; 0 disables the archive. */
   logEveryMs: number;
-  /** Everything goes back to one earlier instant, once. */
+  /** Whether the whole cluster is restored once to an earlier point in time. */
   restoresAll: boolean;
-  /** With `restoresAll`: from a backup, when nothing else is left. */
+  /** Whether `restoresAll` restores from a backup after total cluster loss. */
   fromBackup: boolean;
   reads: ReadRight;
   /**
-   * Both clocks of machines with leases stand still for longer than these can bear. What other workers had
-   * said by then is heard before the questions that came after it; else no lease could be right.
+   * Whether both clocks of a host may stop for longer than its read leases tolerate. After the pause, earlier
+   * peer messages are delivered before later client requests; otherwise no lease could be safe.
    */
   leasesMeetStoppedClocks: boolean;
-  /** Once, more disks are lost than the store can bear. */
+  /** Whether more disks are lost, once, than the cluster tolerates. */
   losesMost: boolean;
-  /** After the chaos, when all else is whole again: what stays broken while the rest has to go on. */
+  /** The permanent fault injected after the cluster has recovered from the chaos phase; null for none. */
   lasting: LastingFault | null;
   /** Mean time between two faults. */
   faultEveryMs: number;
-  /** How long what was stopped stays away, on average. */
+  /** Mean duration of an outage. */
   awayMs: number;
   chaosMs: number;
   faultless: boolean;
 }
 
-/** Small bounds, so that what happens rarely in production happens often here. */
+/** Returns small limits, so that events that are rare in production occur often. */
 export function simulationLimits(random: Random): Limits {
   const valueBytesMax = 2_048;
   const limits = drawnLimits(random, valueBytesMax);
-  // Small batches and little memory go together.
+  // Pair small batches with a small row cache.
   return limits.applyLagEntriesMax === 64
     ? { ...limits, applyDelayMs: 1, knownRowsBytesMax: 4_000 }
     : { ...limits, applyDelayMs: 300, knownRowsBytesMax: 65_536 };
@@ -168,14 +167,14 @@ const settings = [
   'copiesMax',
 ] as const;
 
-/** Settings that nobody chose: whatever the check of the limits lets through has to work. */
+/** Returns randomly scaled settings. Every combination that passes validation must work. */
 export function otherSettings(usual: Limits, random: Random): Limits {
   for (;;) {
     const limits = { ...usual };
     for (const name of settings) {
       limits[name] = Math.ceil(usual[name] * random.pick([0.3, 0.6, 1, 1, 2, 4]));
     }
-    // For clocks that run at different rates, of which a longer lease sees more.
+    // The margin covers clock drift, which grows with the lease duration.
     limits.leaseMarginMs = Math.ceil(limits.leaseMs / 20);
     if (limitProblems(limits).length === 0) return limits;
   }
@@ -197,11 +196,11 @@ export function quietRingStore(limits: Limits): RingStoreProfile {
   return { delayMs: 3, unknownChance: 0, conflictChance: 0, timeoutMs: limits.casMs };
 }
 
-/** What a wall clock shows: in January 2027, and on a machine that has not been told the time. */
+/** Initial wall clock times: January 2027, and a clock that was never set. */
 export const inUse = 1_800_000_000_000;
 export const neverSet = 0;
 
-/** Of a seed that no fault profile changes: what would hide or blunt the faults of a fault profile. */
+/** Adds variations for seeds without a fault profile. They would mask or weaken a fault profile's faults. */
 export function addVariety(profile: Profile, random: Random): void {
   if (random.chance(0.4)) {
     profile.limits = otherSettings(profile.limits, random);
@@ -212,7 +211,7 @@ export function addVariety(profile: Profile, random: Random): void {
   if (random.chance(0.3)) profile.reads = 'confirmed';
   profile.changesAccess = random.aside('access').chance(0.2);
   if (profile.faultless) return;
-  // Versions follow the clock: without one nothing tells them from those of before.
+  // Epochs derive from the wall clock. Without one, versions after a restore could repeat earlier ones.
   profile.restoresAll = profile.clockSetAt === inUse && random.chance(0.1);
   if (profile.restoresAll && random.aside('from a backup').chance(0.5)) fromBackup(profile);
   profile.losesMost = !profile.restoresAll && profile.replicationFactor === 3 && random.chance(0.1);
@@ -222,7 +221,7 @@ export function addVariety(profile: Profile, random: Random): void {
   if (profile.replicationFactor > 2 && random.chance(0.2)) profile.lasting = random.pick(lastingFaults);
 }
 
-/** No disk is lost while the store is made anew: that would be another disaster. */
+/** Restores from a backup, and disables faults that would amount to a second disaster during the restore. */
 export function fromBackup(profile: Profile): void {
   profile.fromBackup = true;
   const { faultWeights } = profile;
@@ -239,7 +238,7 @@ export function fromBackup(profile: Profile): void {
   if (Object.keys(faultWeights).length === 0) faultWeights.kill = 1;
 }
 
-/** Idempotency keys are forgotten within the run: for their age, or for their number. */
+/** Makes idempotency keys expire or be evicted within the run. */
 function forgetful(limits: Limits, random: Random): void {
   if (random.chance(0.5)) {
     limits.idempotencyMs = random.pick([8_000, 15_000]);
@@ -249,7 +248,7 @@ function forgetful(limits: Limits, random: Random): void {
   }
 }
 
-/** Clients fill the disks: there is room for what is there at one time, not for all that ever was. */
+/** Shrinks the disks so that clients fill them: the live data fits, but not everything ever written. */
 export function smallDisks(profile: Profile, random: Random): void {
   profile.storage = 'model';
   profile.clients.keys = 60;
@@ -257,7 +256,7 @@ export function smallDisks(profile: Profile, random: Random): void {
   profile.disk.totalBytes = random.pick([60_000, 100_000, 200_000, 400_000]);
 }
 
-/** The profile of a seed. */
+/** Returns the random profile of a seed. */
 export function swarmProfile(random: Random): Profile {
   const limits = simulationLimits(random);
   const faultless = random.chance(0.04);
@@ -342,11 +341,11 @@ function messageFaults(random: Random): Partial<NetworkProfile> {
   };
 }
 
-/** Each kind of fault is in about half of the runs, with a weight of its own. */
+/** Enables each kind of fault in about half of the runs, with a random weight. */
 function swarmWeights(random: Random): Partial<Record<FaultKind, number>> {
   const weights: Partial<Record<FaultKind, number>> = {};
   for (const kind of faultKinds) if (random.chance(0.45)) weights[kind] = random.pick([0.3, 1, 3]);
-  // The ring is rebuilt from what the workers hold: then no disk may go as well.
+  // The ring is recovered from the workers' disks, so those must not be lost as well.
   if (random.chance(0.15)) weights.ringLost = 1;
   else delete weights.ringLost;
   if (weights.ringLost !== undefined) {

@@ -1,4 +1,4 @@
-/** Runs a list of seeds with signs of progress, and tells of each that fails how to replay it. */
+/** Runs a list of seeds with progress output, and prints the replay command for each failure. */
 import { runBatch } from './batch.js';
 import type { SeedJob } from './batch.js';
 import { Coverage } from './coverage.js';
@@ -6,9 +6,9 @@ import { nameOf } from './planted-bugs.js';
 import type { SeedResult } from './run.js';
 
 export interface RunOptions {
-  /** Threads. */
+  /** Number of threads. */
   workers: number;
-  /** Does not end after many failures. */
+  /** Whether to continue after `failuresShownMax` failures. */
   keepGoing: boolean;
 }
 

@@ -1,7 +1,6 @@
 /**
- * Seeded randomness (sfc32): the only source of chance in a simulation, so that a seed names a run exactly.
- * `fork` gives a part of the simulation a stream of its own: what one part draws then does not shift what
- * another one sees.
+ * Seeded random number generator (sfc32). It is the only source of randomness in a simulation, so a seed
+ * determines the run. `fork` gives a component its own sequence, so that its draws do not affect others.
  */
 
 function hashText(text: string): number {
@@ -39,7 +38,7 @@ export class Random {
     for (let round = 0; round < 12; round += 1) this.bits();
   }
 
-  /** 32 random bits. */
+  /** Returns 32 random bits. */
   bits(): number {
     const sum = (((this.a + this.b) | 0) + this.counter) | 0;
     this.counter = (this.counter + 1) | 0;
@@ -49,17 +48,17 @@ export class Random {
     return sum >>> 0;
   }
 
-  /** From 0 up to, but without, 1. */
+  /** Returns a number in [0, 1). */
   next(): number {
     return this.bits() / 0x1_0000_0000;
   }
 
-  /** From `min` up to `max`. */
+  /** Returns a number in [`min`, `max`). */
   between(min: number, max: number): number {
     return min + this.next() * (max - min);
   }
 
-  /** A whole number from `min` to `max`, both included. */
+  /** Returns an integer from `min` to `max`, inclusive. */
   integer(min: number, max: number): number {
     return min + Math.floor(this.next() * (max - min + 1));
   }
@@ -85,7 +84,7 @@ export class Random {
     return result;
   }
 
-  /** Hexadecimal digits. */
+  /** Returns a string of random hexadecimal digits. */
   hex(digits: number): string {
     let text = '';
     while (text.length < digits) text += this.bits().toString(16).padStart(8, '0');
@@ -96,7 +95,7 @@ export class Random {
     return new Random(this.seed, `${this.bits()} ${label}`);
   }
 
-  /** The same for each of these with one seed and label, and takes nothing from this one. */
+  /** Returns a generator determined only by the seed and `label`, without advancing this one. */
   aside(label: string): Random {
     return new Random(this.seed, label);
   }

@@ -1,6 +1,6 @@
 /**
- * For how long a request may be repeated. The store promises to remember idempotency keys for a while, of the
- * time in which any worker was awake; whoever repeats a request within it must not have it applied again.
+ * Tracks how long a request may be retried. The cluster retains idempotency keys for a guaranteed period,
+ * counting only time in which some worker was running. A retry within that period must not be applied again.
  */
 import { defaultLimits } from '../../core/limits.js';
 import type { Limits } from '../../core/limits.js';
@@ -9,23 +9,25 @@ import { recordIdOf } from '../../node/idempotency-lookup.js';
 import type { World } from './world.js';
 
 const lookEveryMs = 50;
-/** What a process stands still between two steps of its own. */
+/** Number of ticks for which a pause still counts as running time. */
 const ticksAwake = 10;
-/** Clocks run at different rates, and are looked at only now and then. */
+/** Fraction of the retention period to rely on, allowing for clock drift and coarse sampling. */
 const certainPart = 0.95;
-/** More than are ever written in one run. */
+/** More idempotency keys than any run writes. */
 const manyKeys = 5_000;
 
 interface Request {
-  /** Of the store. */
+  /** The data key that the request writes. */
   key: string;
   askedAt: number;
 }
 
 export class Repeats {
-  /** Keys for which a request was applied again when its time was over: nobody can checker them. */
+  /** Keys that cannot be checked, because a retry was applied again after its idempotency key expired. */
   readonly unchecked = new Set<string>();
-  /** A retry of the real client may have outlived its idempotency key, because this seed forgets keys early. */
+  /**
+   * Whether a retry of the real client may have outlived its idempotency key, which this seed evicts early.
+   */
   hasLateRetry = false;
   /** When the real client first sent each idempotency key, in true time. */
   private readonly firstAttempts = new Map<string, number>();
@@ -61,12 +63,15 @@ export class Repeats {
     if (scheduler.now - firstAt > certainPart * promisedMs(profile.limits)) this.hasLateRetry = true;
   }
 
-  /** A try that begins now comes in time, unless it is held up for longer than anybody waits for it. */
+  /**
+   * Returns whether a retry sent now arrives in time, unless it is delayed by over twice the request
+   * deadline.
+   */
   isAllowed(idempotencyKey: string): boolean {
     return this.isRemembered(idempotencyKey, 2 * this.world.profile.limits.requestDeadlineMs);
   }
 
-  /** A request was committed a second time. False if that must not be. */
+  /** Called when a request is committed a second time. Returns false if that is a violation. */
   mayBeCommittedAgain(recordId: string): boolean {
     const idempotencyKey = this.idempotencyKeys.get(recordId) ?? recordId;
     const request = this.requests.get(idempotencyKey);
@@ -82,7 +87,9 @@ export class Repeats {
     return true;
   }
 
-  /** Workers that only stand still notice it by their clocks, and take no request that has waited so long. */
+  /**
+   * Returns whether pauses are the only fault. Workers detect those and reject requests that waited too long.
+   */
   private isNeverLate(): boolean {
     return Object.keys(this.world.profile.faultWeights).every((kind) => kind === 'pause');
   }

@@ -1,7 +1,7 @@
 /**
- * All disks and the ring document go back to one earlier instant, as when a whole folder is restored: nobody
- * in the cluster can see it. What came after that instant never was, except for the clients, who remember the
- * versions that they were told.
+ * Rolls all disks and the persisted ring back to the same point in time, as a restore of the whole data
+ * directory does. The cluster cannot detect this. Later writes are lost, but clients still hold their
+ * versions.
  */
 import type { Entry } from '../../core/protocol/entry.js';
 import type { RingRecord } from '../../core/ring/ring-record.js';
@@ -23,30 +23,30 @@ interface Instant {
 const tryAgainMs = 5;
 
 export class Restoration {
-  /** What clients were told after the instant that everything went back to. */
+  /** Calls that had not returned by the point in time to which the cluster was restored. */
   readonly lostCalls: HistoryCall[] = [];
   private instant: Instant | null = null;
-  /** When everything went back, if it has. */
+  /** The time of the restore; -Infinity if there was none. */
   private restoredAt = -Infinity;
 
   constructor(protected readonly world: World) {}
 
-  /** Of the backup that controllers are told to begin a new store from; '' if there is none. */
+  /** Returns the backup from which controllers must restore a new cluster, or '' if there is none. */
   wanted(): string {
     return '';
   }
 
-  /** Told of what tables take. */
+  /** Called when entries are applied to a table. */
   applied(_partition: number, _entries: readonly Entry[]): void {
     return undefined;
   }
 
-  /** Told of rings that workers hear of. */
+  /** Called when a worker receives a ring. */
   heardRing(_run: WorkerRun, _ring: RingRecord): void {
     return undefined;
   }
 
-  /** Before anything else is told of a ring where there was none. */
+  /** Called when a ring is created, before any other observer is notified. */
   ringAppears(_ring: RingRecord): void {
     return undefined;
   }
@@ -59,12 +59,12 @@ export class Restoration {
     return undefined;
   }
 
-  /** Calls with the versions that their values have at the end. */
+  /** Returns the calls with their versions translated to those in the final state. */
   renewed(calls: readonly HistoryCall[]): HistoryCall[] {
     return [...calls];
   }
 
-  /** `restored`: called when everything has gone back. */
+  /** Schedules the snapshot and the restore. `restored` is called after the restore. */
   begin(chaosMs: number, restored: () => void): void {
     const { scheduler } = this.world;
     const random = this.world.random.fork('restoration');
@@ -79,7 +79,7 @@ export class Restoration {
     });
   }
 
-  /** Files that are copied in the middle of a commit are of no one instant. */
+  /** Takes the snapshot, waiting until no commit is in flight so that it is consistent. */
   private keep(until: number): void {
     const { world } = this;
     const { scheduler, nodes, ringStore } = world;
@@ -123,13 +123,13 @@ export class Restoration {
     for (const node of world.nodes) world.restartLater(node, awayMs);
     world.scheduler.schedule(awayMs, 'start after the restore', () => {
       for (const controller of world.controllers) controller.start();
-      // They had nobody to talk to meanwhile.
+      // The clients used up calls while the cluster was down.
       const { callsMax, count } = world.profile.clients;
       for (const client of world.clients) client.start(Math.ceil(callsMax / count / 2));
     });
   }
 
-  /** Puts a call that is over where it belongs. */
+  /** Adds a finished call to the history or to the lost calls. */
   record(call: HistoryCall): void {
     const { history } = this.world;
     const keptAt = this.instant?.at ?? Infinity;
@@ -138,7 +138,7 @@ export class Restoration {
       return;
     }
     this.lostCalls.push(call);
-    // What was under way at that instant may be in what came back.
+    // A write that was in flight during the snapshot may be part of the restored state.
     if (call.invokedAt >= keptAt || call.kind === 'read') return;
     history.push({ ...call, returnedAt: Infinity, result: { type: 'unknown' } });
   }

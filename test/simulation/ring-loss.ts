@@ -1,7 +1,7 @@
 /**
- * The ring document vanishes, or an older copy takes its place, and one of the disks may go with it. Mostly
- * it happens where the document can be rebuilt: a worker holds the newest configurations on its disk, and the
- * others can tell that no later ones matter. Where they cannot, a person accepts what may be lost.
+ * Deletes the persisted ring or replaces it with an older copy, sometimes together with a disk. The ring is
+ * usually recoverable: one worker has the latest configurations on disk, and the others can confirm that no
+ * later one matters. Otherwise a simulated administrator confirms the possible data loss.
  */
 import type { RingRecord } from '../../core/ring/ring-record.js';
 import { fenceQuorum, hasIdentity, isNamedIn } from '../../core/ring/ring-record.js';
@@ -27,7 +27,7 @@ export class RingLoss {
   }
 
   /**
-   * One worker alone has heard of new voters when the document is lost, and it comes back long after the
+   * Loses the ring when exactly one worker knows the new voters, and restarts that worker long after the
    * others.
    */
   private strikeAfterFirstHearer(leftMs: number): void {
@@ -44,7 +44,7 @@ export class RingLoss {
     this.nemesis.later(100, () => controllers[0]?.start());
   }
 
-  /** It holds the newest configurations on its disk. */
+  /** Returns whether the worker has the latest configurations on its disk. */
   private isKeeper({ run, disk }: WorkerNode): boolean {
     return run !== null && !disk.isCommitting && this.world.ringStore.isNewest(run.worker.ring());
   }
@@ -63,7 +63,7 @@ export class RingLoss {
       if (wiped.run === null) coverage.count('ring document lost with a disk');
     }
     const isOlder = this.loseOrSetBack();
-    // Attempts that are made on an older copy, before it is found out, hide what the disks had promised.
+    // Reconfigurations attempted on a stale ring before it is detected mask the disks' earlier promises.
     if (losesDisk && (isOlder || !isCertain)) {
       coverage.count('ring document lost with a disk that may be missed');
       this.nemesis.rest();
@@ -77,7 +77,7 @@ export class RingLoss {
     });
   }
 
-  /** Whether an older copy took its place. */
+  /** Loses or rolls back the ring. Returns true if it was replaced with an older copy. */
   private loseOrSetBack(which: 'any' | 'newest' = 'any'): boolean {
     const { ringStore } = this.world;
     const isOlder =
@@ -87,9 +87,9 @@ export class RingLoss {
   }
 
   /**
-   * Also without this disk: no attempt is under way, or only one among the same voters, or every store that
-   * the ring names is there to tell. Half of two voters are no majority: then all others have to know the
-   * ring.
+   * Returns whether the ring is recoverable without the disk of `wiped`: all voters' stores remain, or any
+   * pending reconfiguration is among the same voters. At replication factor 2, one voter is not a majority,
+   * so all other workers must be in the ring.
    */
   private canBeRebuilt(wiped: WorkerNode | null): boolean {
     const { ring, nodes, profile } = this.world;
@@ -110,7 +110,7 @@ export class RingLoss {
       return (
         isVoter &&
         voters.length === 3 &&
-        // One of them may be joining at this moment.
+        // A learner may be becoming a voter at this moment.
         learners.length === 0 &&
         outside.every(({ id, disk: { engine } }) => {
           const promised = engine.logView(partition)?.promisedEpoch ?? 0;
@@ -121,8 +121,8 @@ export class RingLoss {
   }
 
   /**
-   * Whoever could be asked for a quorum of a partition that has changed since, one of them has made a promise
-   * that the copy does not know.
+   * Returns whether `copy` is detectably stale: every fence quorum of each changed partition includes a voter
+   * that has promised an epoch unknown to the copy.
    */
   private canBeToldFromNewest(copy: RingRecord): boolean {
     return copy.partitions.every(({ voters }, partition) => {
@@ -136,7 +136,7 @@ export class RingLoss {
     });
   }
 
-  /** Who knows least of what has happened is heard first, and for a while alone. */
+  /** Restarts all workers so that those with the oldest rings return well before the others. */
   private restartOldestFirst(): void {
     const versionOf = ({ run }: WorkerNode) => run?.worker.ring()?.version ?? 0;
     const nodes = [...this.world.nodes].sort((a, b) => versionOf(a) - versionOf(b));

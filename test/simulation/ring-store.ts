@@ -1,7 +1,7 @@
 /**
- * The simulated ring store: one linearizable document with compare-and-swap, reached with delays, conflicts,
- * outages and answers that do not come. A swap whose answer is lost was done or was not; the controller
- * learns only that it does not know. Every record passes through the text that real stores keep.
+ * The simulated ring store: one linearizable document with compare-and-swap, subject to delays, conflicts,
+ * outages and lost responses. After a timeout, the controller cannot tell whether its swap was applied. Every
+ * ring is serialized in the production text format.
  */
 import { formatRing, parseRing } from '../../core/ring/ring-json.js';
 import type { RingNotes } from '../../core/ring/ring-notes.js';
@@ -17,11 +17,13 @@ import type { Scheduler } from './scheduler.js';
 
 export interface RingStoreProfile {
   delayMs: number;
-  /** A swap's answer is lost: done or not, each half of the times. */
+  /**
+   * The probability that a swap has an unknown outcome. The request or the response is lost, equally often.
+   */
   unknownChance: number;
-  /** Something that is no controller has touched the document in between. */
+  /** The probability that something other than a controller has modified the document before a swap. */
   conflictChance: number;
-  /** How long the controller waits for an answer. */
+  /** The controller's request timeout, in milliseconds. */
   timeoutMs: number;
 }
 
@@ -34,15 +36,15 @@ const backupsMax = 40;
 
 export class SimulatedRingStore {
   record: RingRecord | null = null;
-  /** An older copy is in the document's place, and nobody has rebuilt it yet. */
+  /** Whether the document was rolled back and has not been recovered yet. */
   isSetBack = false;
   private text = '';
   private notes: RingNotes | null = null;
-  /** Copies of the document of the past, oldest first. */
+  /** Earlier versions of the document, oldest first. */
   private readonly backups: (StoredDocument & { version: number })[] = [];
   private revision = 0;
   private unreachable = false;
-  /** By partition: the newest configuration that any document ever held. */
+  /** The latest configuration ever stored for each partition. */
   private newest: PartitionRecord[] = [];
 
   constructor(
@@ -58,7 +60,7 @@ export class SimulatedRingStore {
     this.unreachable = unreachable;
   }
 
-  /** The document is gone. */
+  /** Deletes the document. */
   lose(): void {
     this.coverage.count('ring document lost');
     this.record = null;
@@ -67,7 +69,7 @@ export class SimulatedRingStore {
     this.revision += 1;
   }
 
-  /** The document is gone, and all that it was about. */
+  /** Deletes the document and its history, for total cluster loss. */
   burn(): void {
     this.lose();
     this.newest = [];
@@ -75,7 +77,8 @@ export class SimulatedRingStore {
   }
 
   /**
-   * An older copy takes the document's place, any or the `newest`; false if there is none that will do.
+   * Replaces the document with a random or the latest older copy that `mayBe` accepts. Returns false if there
+   * is none.
    */
   setBack(mayBe: (copy: RingRecord) => boolean, which: 'any' | 'newest' = 'any'): boolean {
     const older = this.backups.filter(
@@ -96,19 +99,21 @@ export class SimulatedRingStore {
     return this.notes !== null && this.record !== null;
   }
 
-  /** How far the document knows a store to have come; 0 if it does not know it. */
+  /** Returns the position that the document records for a local store, or 0 if it records none. */
   notedPosition(id: string, storeId: string): number {
     const stores = this.record === null || this.isSetBack ? [] : (this.notes?.stores ?? []);
     return stores.find((store) => store.id === id && store.storeId === storeId)?.position ?? 0;
   }
 
-  /** It shows the newest configuration of every partition, or of this one. */
+  /**
+   * Returns whether `ring` has the latest configuration of `partition`, or of all partitions if that is null.
+   */
   isNewest(ring: RingRecord | null, partition: number | null = null): boolean {
     const isKnown = ({ epoch }: PartitionRecord, at: number) => epoch >= (this.newest[at]?.epoch ?? 0);
     return ring?.partitions.every((record, at) => (partition ?? at) !== at || isKnown(record, at)) === true;
   }
 
-  /** The document as it is now, to come back to it. */
+  /** Returns a snapshot of the document for `restore`. */
   image(): unknown {
     const { record, text, notes, newest } = this;
     return { record, text, notes, newest: [...newest] };
@@ -121,7 +126,7 @@ export class SimulatedRingStore {
     this.revision += 1;
   }
 
-  /** The store as one controller process sees it. */
+  /** Returns the ring store interface for one controller process. */
   port(process: SimulatedProcess): RingStore {
     return {
       load: (done) => this.load(process, done),
@@ -161,8 +166,7 @@ export class SimulatedRingStore {
     const arrives = !this.unreachable && !this.random.chance(this.profile.unknownChance / 2);
     const answerArrives = !this.random.chance(this.profile.unknownChance / 2);
     if (!arrives) this.answerUnknown(process, 'not done', done);
-    // A request that is on its way when the store goes away may still arrive, after the controller gave up on
-    // it.
+    // A request may still arrive after the controller has timed out.
     const lateMs = answerArrives ? 0 : this.random.between(0, 2 * this.profile.timeoutMs);
     if (!arrives) return;
     this.scheduler.schedule(this.delay() + lateMs, 'ring swap', () => {
@@ -186,9 +190,9 @@ export class SimulatedRingStore {
   }
 
   /**
-   * Whatever became of the document: no configuration is built on any but the newest before it, or on one
-   * with the same voters, of whom the next choice learns what was written since. One that has a new disk
-   * counts as the same: the disk that it had is gone, so that choice takes all the others.
+   * Checks that, even after ring loss, each configuration is based on the latest one, or on one with the same
+   * voters, from which the next leader selection learns of later writes. A voter with a new disk counts as
+   * the same: its old disk is gone, so that selection needs all other voters.
    */
   private checker(before: RingRecord | null, after: RingRecord): void {
     this.newest = after.partitions.map((record, partition) => {
@@ -228,7 +232,7 @@ export class SimulatedRingStore {
     if (this.backups.length > backupsMax) this.backups.shift();
     this.revision += 1;
     this.scheduler.mix(after.version);
-    // What stands beside the record is written now and then without a new version.
+    // The ring's metadata is sometimes written without a new version.
     if (!isSame) this.onSwap(before, after);
     return { status: 'swapped', revision: String(this.revision) };
   }

@@ -1,6 +1,6 @@
 /**
- * One seed from beginning to end: a cluster comes up, clients work on it while faults happen, everything is
- * healed, and then it has to become whole within a bound and be right in the eyes of every checker.
+ * Runs one seed: starts a cluster, runs clients under fault injection, and then ends all faults. The cluster
+ * must recover within a time limit and pass every checker.
  */
 import { mendRules } from '../../core/rules.js';
 import { partitionOf } from '../../core/ring/hash.js';
@@ -28,7 +28,7 @@ import { World } from './world.js';
 
 export interface SeedOptions {
   seed: number;
-  /** Plants a bug once the cluster is up; the rules hold again when the seed is over. */
+  /** Applies a mutation once the cluster is up. It is reverted when the seed ends. */
   plant?: (() => void) | undefined;
   /** Changes the seed's own profile. */
   adapt?: ((profile: Profile, random: Random) => void) | undefined;
@@ -40,7 +40,7 @@ export interface SeedResult {
   digest: string;
   events: number;
   calls: number;
-  /** What found what; null if all is well. */
+  /** The check that failed and its reason; null if the seed passed. */
   failure: { found: string; reason: string } | null;
   coverage: [string, number][];
 }
@@ -153,7 +153,7 @@ class SeedRun {
     await this.awaitTask('stopping the writers', stopped);
   }
 
-  /** A part of the cluster stays broken: the rest serves everybody. */
+  /** Injects a permanent fault and checks that the rest of the cluster serves all clients. */
   private async workBeside(fault: LastingFault): Promise<void> {
     const { world } = this;
     world.applications.setHealthy(false);
@@ -234,7 +234,7 @@ class SeedRun {
     return undefined;
   }
 
-  /** What fails in a cluster that is whole again fails the seed. */
+  /** Runs more calls on the recovered cluster. Any failed call fails the seed. */
   private async workAfterHealing(): Promise<void> {
     const { clients, profile } = this.world;
     for (const client of clients) client.start(0);
@@ -246,7 +246,7 @@ class SeedRun {
       throw new SimulationFailure('too little done', `${failed} calls failed after the healing`);
   }
 
-  /** Every key is read once more: an acknowledged write that is gone shows here at the latest. */
+  /** Reads every key once more, which exposes any lost acknowledged write. */
   private async readEverything(): Promise<void> {
     const { world } = this;
     const reader = world.clients[0];

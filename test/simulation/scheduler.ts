@@ -1,10 +1,9 @@
 /**
- * Virtual time: a queue of events, run one after another in the order of their times. Nothing else in a
- * simulation waits for anything. Each event is mixed into a digest, by which two runs of one seed are
- * compared.
+ * Discrete-event scheduler that provides virtual time. Events run one at a time in time order, and nothing
+ * else in a simulation waits. Each event is mixed into a digest, which is used to compare two runs of a seed.
  *
- * `runUntil` may be called from inside an event: the time in which one process hangs in the middle of a call
- * passes for everything else that way.
+ * `runUntil` may be called from inside an event, so that time passes for everything else while one process
+ * hangs inside a call.
  *
  * `advanceTo` also lets promise callbacks run between events, for the real client and the HTTP layer.
  */
@@ -18,7 +17,7 @@ interface ScheduledEvent {
   run: () => void;
 }
 
-/** A checker or an assertion has found something: the seed fails. */
+/** A violation detected by a checker or an assertion. It fails the seed. */
 export class SimulationFailure extends Error {
   override readonly name = 'SimulationFailure';
 
@@ -109,7 +108,7 @@ export class Scheduler {
     return true;
   }
 
-  /** Adds to the digest what distinguishes this run. */
+  /** Mixes a value into the digest of this run. */
   mix(value: number): void {
     this.digestState = Math.imul(this.digestState ^ value, 0x01000193);
     this.digestState ^= this.digestState >>> 15;

@@ -1,7 +1,6 @@
 /**
- * One worker of the simulated cluster: a machine, a disk, and one process after another on them, each made of
- * the code that ships: `Worker` and `Coordinator`. What the program's `main` wires with real adapters is
- * wired here with simulated ones.
+ * A worker of the simulated cluster: a host, a disk, and successive processes that run the production
+ * `Worker` and `Gateway`. It wires them to simulated adapters, as the worker's entry point does to real ones.
  */
 import { decode, encode } from '../../core/protocol/wire.js';
 import { controlRequestFrameCodec, workerReportFrameCodec } from '../../core/protocol/control-message.js';
@@ -39,13 +38,13 @@ const measureEveryMs = 500;
 
 export class WorkerNode {
   run: WorkerRun | null = null;
-  /** An older process of this worker that was cut off and lives on. */
+  /** An earlier process of this worker that is partitioned from the cluster but still running. */
   olderTwin: WorkerRun | null = null;
   machineUp = true;
-  /** Nobody starts it before the cluster is healed. */
+  /** Whether restarts are suppressed. */
   staysDown = false;
   wish: 'stay' | 'restart' | 'remove' = 'stay';
-  /** Its disk was replaced by an older image under this store id. */
+  /** The ID of the local store that was rolled back. */
   rolledBackStoreId = '';
   starts = 0;
 
@@ -82,7 +81,10 @@ export class WorkerNode {
     this.run.begin();
   }
 
-  /** `killed`: the machine goes on and resets connections; `power`: it is silent until it starts again. */
+  /**
+   * Stops the process. With `killed`, the host resets its connections; with `power`, it is unresponsive until
+   * restarted.
+   */
   stop(ending: Ending): void {
     const { run } = this;
     if (run === null) return;
@@ -93,8 +95,8 @@ export class WorkerNode {
   }
 
   /**
-   * Another process starts on another machine and a copy of the disk, while the one that runs is cut off from
-   * everyone but its clients.
+   * Starts a second process on another host with a copy of the disk. The old process keeps running, reachable
+   * only by clients.
    */
   startTwin(disk: SimulatedDisk): void {
     const { run } = this;
@@ -122,9 +124,9 @@ export class WorkerRun implements Endpoint {
   readonly identity: PeerRun;
   readonly worker: Worker;
   readonly gateway: Gateway;
-  /** Of a backup: what it is loading; '' for nothing. */
+  /** The serialized restore command in progress; '' if there is none. */
   loading = '';
-  /** The one it was started on: a twin has another. */
+  /** The disk that this process started on. A twin has a different one. */
   private readonly disk: SimulatedDisk;
   private startedApi: WorkerApi | undefined;
   private readonly staleFences = new Set<string>();
@@ -209,7 +211,7 @@ export class WorkerRun implements Endpoint {
     this.measureLater();
   }
 
-  /** `reset`: peers notice at once. */
+  /** Terminates the process. With `reset`, peers notice immediately. */
   end(reset: boolean): void {
     this.process.kill();
     this.worker.end();
@@ -217,7 +219,7 @@ export class WorkerRun implements Endpoint {
     this.world.applications.transport.processEnded(this, reset);
   }
 
-  /** As the program's slow scrub does: what is corrupt is found though nobody reads it. */
+  /** Simulates the background scrub, which finds corruption in data that is never read. */
   private scrubLater(): void {
     this.process.later(scrubEveryMs, 'scrub', () => {
       for (const partition of this.node.disk.engine.corruptPartitions())
@@ -246,7 +248,7 @@ export class WorkerRun implements Endpoint {
     if (!(peer instanceof WorkerRun))
       return this.worker.controllerConnected(peer.name, this.world.controllerRunId);
     this.worker.peerConnected({ ...peer.identity });
-    // What the other side remembers of this worker comes with its greeting.
+    // The peer's handshake includes the last boot of this worker that it has recorded.
     const seen = peer.worker.rememberedRun(this.name, this.identity.storeId);
     if (seen !== null) {
       const { storeId, bootCount, runId } = seen;

@@ -1,6 +1,6 @@
 /**
- * The simulated cluster: workers, controllers, ring store, network and clients of one seed, under one
- * scheduler. It has no will of its own: faults come from the nemesis, or from a scenario.
+ * The simulated cluster of one seed: workers, controllers, ring store, network and clients on one scheduler.
+ * It injects no faults itself; those come from `Nemesis` or a scenario.
  */
 import { formatRunId, ownAbilities } from '../../core/protocol/run-id.js';
 import type { RingRecord } from '../../core/ring/ring-record.js';
@@ -51,14 +51,14 @@ export class World {
   readonly ringStore: SimulatedRingStore;
   readonly repeats = new Repeats(this);
   readonly invariants = new ProtocolInvariants((request) => this.repeats.mayBeCommittedAgain(request));
-  /** Told of everything that workers say. */
+  /** Called for every message that a worker sends. */
   onSaid: (run: WorkerRun, said: Said) => void = () => undefined;
-  /** Told of every change of the ring document. */
+  /** Called for every change of the persisted ring. */
   onRing: (before: RingRecord | null, after: RingRecord) => void = () => undefined;
   readonly nodes: WorkerNode[] = [];
   readonly controllers: ControllerNode[] = [];
   readonly clients: SimulatedClient[] = [];
-  /** Through whom clients ask. */
+  /** The workers to which clients send requests. */
   entrances: readonly WorkerNode[] = this.nodes;
   readonly history: HistoryCall[] = [];
   readonly restoration: Restoration;
@@ -67,13 +67,15 @@ export class World {
   readonly access: AccessChanges;
   readonly marks: Marks;
   readonly archivedLog = new ArchivedLog(this);
-  /** Stores whose disks were wiped or set back. */
+  /** IDs of the local stores whose disks were wiped or rolled back. */
   readonly lostStores = new Set<string>();
-  /** Stores of which an older image came back: each has to be put aside. */
+  /** IDs of the stale local stores, each of which must be quarantined. */
   readonly olderStores = new Set<string>();
-  /** Stores that were put aside for a person: they may hold what no other has. */
+  /**
+   * IDs of the local stores quarantined for manual review, because they may hold the only copy of some data.
+   */
   readonly keptStores = new Set<string>();
-  /** Grows when a worker's wish has changed. */
+  /** Incremented whenever the desired state of a worker changes. */
   wishes = 0;
   private nextCallId = 1;
 
@@ -178,7 +180,9 @@ export class World {
     }));
   }
 
-  /** A process ended by itself. */
+  /**
+   * Handles a process that exited on its own. A non-null `word` means that it quarantined its local store.
+   */
   crashed(run: WorkerRun, reason: string, word: AsideWord | null): void {
     const { node } = run;
     this.note(node.id, `ends: ${reason}`);
@@ -193,7 +197,7 @@ export class World {
     this.restartLater(node, this.random.between(50, 1_000));
   }
 
-  /** Its files are given up. That of a healthy store is a loss that nothing asked for. */
+  /** Quarantines a local store by wiping it. Quarantining a healthy store is data loss and fails the seed. */
   putAside({ id, disk }: WorkerNode, reason: string): void {
     const { storeId } = disk.engine;
     if (!this.lostStores.has(storeId))
@@ -209,7 +213,7 @@ export class World {
     throw new SimulationFailure('controller stopped', `${id}: ${reason}`);
   }
 
-  /** Everything that becomes durable on this node's disk is shown to the checker of the invariants. */
+  /** Reports every durable write on the worker's disk to the invariant checker. */
   observeDisk({ disk }: WorkerNode): void {
     const { engine } = disk;
     disk.onCommit = (commands, results) => {
@@ -235,19 +239,22 @@ export class World {
     };
   }
 
-  /** No copy is made of a table with corrupt rows: after a disaster it could be all that is left. */
+  /**
+   * Whether any disk is corrupt. A corrupt table cannot be a snapshot source, yet might be a disaster's only
+   * survivor.
+   */
   get hasDamagedTable(): boolean {
     return this.nodes.some(({ disk }) => disk.engine.corruptPartitions().length > 0);
   }
 
-  /** What a configuration names is not there any more: the store, or what it held of the partition. */
+  /** Returns whether a replica in a configuration has lost its local store or its data for the partition. */
   isLost(id: string, storeId: string, partition: number): boolean {
     const engine = this.node(id)?.disk.engine;
     if (this.lostStores.has(storeId) || engine?.storeId !== storeId) return true;
     return engine.logView(partition)?.lostLog === true || engine.corruptPartitions().includes(partition);
   }
 
-  /** All faults end, and what is down starts. */
+  /** Ends all faults and restarts the processes that are down. */
   heal(): void {
     this.access.stop();
     const quiet = { lossChance: 0, duplicateChance: 0, reorderChance: 0 };
@@ -267,12 +274,12 @@ export class World {
       if (node.wish !== 'stay') this.setWish(node, 'stay');
       this.restartLater(node, 100);
     }
-    // Two controllers at once are a matter of moments: the platform elects one.
+    // Two controllers overlap only briefly, because leader election selects one.
     this.controllers.forEach((controller, index) => (index === 0 ? controller.start() : controller.stop()));
     this.note('run', 'healed');
   }
 
-  /** The run is over: nothing is done any more. */
+  /** Stops all processes and releases the disks at the end of the run. */
   end(): void {
     for (const node of this.nodes) {
       node.disk.onCommit = () => undefined;

@@ -7,11 +7,11 @@ import type { Random } from '../random.js';
 export interface ApplicationProfile extends Mix {
   /** The probability that a response is lost, or that a request is delayed until after its retry. */
   lossChance: number;
-  /** The probability that an application is paused, suspended or cut off while it waits for a response. */
+  /** The probability that an application is paused, suspended or disconnected while it awaits a response. */
   hostFaultChance: number;
   /** The probability that a connection is so slow that the server has to wait for each write. */
   congestionChance: number;
-  /** How long a proxy answers 502, once; 0 for never. */
+  /** The duration of a single proxy outage (502 responses), in milliseconds; 0 for no outage. */
   proxyOutageMs: number;
   /** Whether all workers restart while a TTL runs in an idle partition. */
   restartsWhenIdle: boolean;

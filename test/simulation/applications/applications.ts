@@ -65,8 +65,8 @@ export class Applications implements Environment {
   }
 
   /**
-   * Whether there is a history to which the guarantees apply: the seed runs applications, gives up no acknowledged
-   * data, and no retry has outlived its idempotency key.
+   * Whether the guarantees apply to the history: the seed runs applications, discards no acknowledged data,
+   * and no retry has outlived its idempotency key.
    */
   get isCheckable(): boolean {
     const { profile, repeats } = this.world;

@@ -1,4 +1,4 @@
-/** A simulated machine that runs one application. It can be paused, suspended and cut off from the network. */
+/** A simulated host that runs one application. It can be paused, suspended and disconnected. */
 import type { History } from '../../workloads/history.js';
 import { Machine } from '../machine.js';
 import type { Random } from '../random.js';
@@ -67,7 +67,7 @@ export class ClientHost {
     if (isMutated('lock-counts-from-request')) this.uncountedMs += this.world.scheduler.now - sentAt;
   }
 
-  /** Pauses the process, suspends the machine or cuts it off, for a random time. */
+  /** Pauses the process, or suspends or disconnects the host, for a random time. */
   injectFault(): void {
     const { scheduler, coverage } = this.world;
     if (scheduler.now < this.recoversAt) return;

@@ -5,7 +5,7 @@ import type { World } from '../world.js';
 import type { ClientHost } from './client-host.js';
 import { IncomingResponse } from './http-messages.js';
 
-/** What the client gets instead of the response. */
+/** The failure that the client sees instead of the response. */
 export type ResponseFault = 'reset' | 'silence' | 'bad gateway';
 
 const badGateway = Buffer.from('HTTP/1.1 502 Bad Gateway\r\nContent-Length: 11\r\n\r\nBad Gateway');

@@ -12,9 +12,9 @@ const responseFaults: ResponseFault[] = ['reset', 'reset', 'reset', 'bad gateway
 const delayedRequestMsMax = 3_000;
 
 export class Transport {
-  /** Whether requests and responses are lost. */
+  /** Whether requests and responses may be lost. */
   isFaulty = false;
-  /** While this is set, a proxy in front of all workers answers every request with 502. */
+  /** While this is set, a proxy in front of all workers responds to every request with 502. */
   private isProxyDown = false;
   private readonly open = new Set<Exchange>();
 
@@ -43,7 +43,7 @@ export class Transport {
     for (const exchange of this.open) exchange.cut();
   }
 
-  /** Breaks the connections to a process that has ended. Only a machine that still runs can reset them. */
+  /** Breaks the connections to a terminated process. Only a host that is still up can reset them. */
   processEnded(run: WorkerRun, resets: boolean): void {
     for (const exchange of this.open) if (exchange.run === run) exchange.inject(resets ? 'reset' : 'silence');
   }

@@ -39,7 +39,7 @@ export class VirtualRuntime {
     current.run(this, callback);
   }
 
-  /** Starts a timer on the monotonic clock, which stands still while the machine is suspended. */
+  /** Starts a timer on the monotonic clock, which stops while the host is suspended. */
   startTimer(callback: () => void, delayMs: number, repeats = false): VirtualTimer {
     const timer = new VirtualTimer();
     let dueAt = this.clock.now() + delayMs;

@@ -1,6 +1,6 @@
 /**
- * After the healing: no acknowledged write is lost, and all replicas of a partition are equal, in their
- * tables and wherever their logs overlap.
+ * Checks the final state after recovery: no acknowledged write is lost, and all replicas of a partition have
+ * equal tables and equal logs where they overlap.
  */
 import type { LogView, TableView } from '../storage/storage-engine.js';
 import type { Finding, HistoryCall } from './history.js';
@@ -11,13 +11,13 @@ export interface FinalReplica {
   worker: string;
   log: LogView;
   table: TableView;
-  /** The entry at a position as text that tells it from any other; null where the log does not reach. */
+  /** Returns a string that uniquely identifies the entry at `seq`, or null if the log does not contain it. */
   entryAt: (seq: number) => string | null;
 }
 
 export interface FinalPartition {
   partition: number;
-  /** Of the voters in the ring record. */
+  /** The replicas of the voters in the ring. */
   replicas: FinalReplica[];
 }
 
@@ -51,7 +51,7 @@ function differenceOf(one: FinalReplica, other: FinalReplica): Finding {
   return undefined;
 }
 
-/** Rows of the final tables by key: `version value`, or undefined if there is no row. */
+/** Checks that no acknowledged write is lost. `finalRow` returns a key's final row, or null if absent. */
 export function checkAcknowledgedWrites(
   history: readonly HistoryCall[],
   finalRow: (partition: number, key: string) => { version: Version; value: string } | null,

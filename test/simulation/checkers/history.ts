@@ -1,6 +1,6 @@
 /**
- * What the clients saw: the only thing that the checkers of linearizability are shown. Every written value is
- * unique, so that a value names the request that wrote it.
+ * The history of client calls, which is the only input of the linearizability checkers. Every written value
+ * is unique, so it identifies the request that wrote it.
  */
 import { present } from '../present.js';
 import type { Precondition, Version } from '../../../core/protocol/operation.js';
@@ -9,7 +9,7 @@ export type WriteResult =
   /** `created` is undefined if the client does not report it. */
   | { type: 'applied'; version: Version; created?: boolean }
   | { type: 'preconditionFailed'; current: Version | null }
-  /** A DELETE that found nothing. */
+  /** A DELETE of a key that did not exist. */
   | { type: 'absent' }
   | { type: 'notApplied' }
   | { type: 'unknown' };
@@ -22,7 +22,7 @@ interface Call {
   key: string;
   partition: number;
   invokedAt: number;
-  /** Infinity if no answer came. */
+  /** Infinity if no response arrived. */
   returnedAt: number;
 }
 
@@ -31,7 +31,7 @@ export interface WriteCall extends Call {
   /** Empty for a delete. */
   value: string;
   precondition: Precondition;
-  /** Tries of one request share it; '' for a request that is never repeated. */
+  /** Shared by all attempts of one request; '' if the request is never retried. */
   idempotencyKey: string;
   result: WriteResult;
 }
@@ -45,7 +45,7 @@ export interface ReadCall extends Call {
 
 export type HistoryCall = WriteCall | ReadCall;
 
-/** A checker's finding: undefined if all is well. */
+/** A description of a violation, or undefined if the check passed. */
 export type Finding = string | undefined;
 
 export function compareVersions(a: Version, b: Version): number {
@@ -66,15 +66,15 @@ export function byKey(history: readonly HistoryCall[]): Map<string, HistoryCall[
   return keys;
 }
 
-/** Linearizable requests alone; the others promise less and have a checker of their own. */
+/** Returns whether the call must be linearizable. Relaxed reads have their own checker. */
 export function isLinearizable(call: HistoryCall): boolean {
   return call.kind !== 'read' || (call.consistency === 'linearizable' && call.atLeast === null);
 }
 
 /**
- * One call per request: the tries of a repeated request become one call, from the first try to the first
- * answer that says it is applied. Answers to single tries that say something of the state (412, absent) stay
- * as they are. Returns a finding if the tries contradict each other.
+ * Merges the attempts of a retried request into one call, from the first attempt to the first response that
+ * reports success. Responses that reveal the key's state (412, absent) remain separate calls. Returns a
+ * finding if the attempts contradict each other.
  */
 export function mergeTries(calls: readonly HistoryCall[]): { calls: HistoryCall[]; finding: Finding } {
   const merged: HistoryCall[] = [];

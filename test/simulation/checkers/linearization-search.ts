@@ -1,8 +1,7 @@
 /**
- * Linearizability of every key, trusting no version: a search for an order of all calls that fits real time
- * and what each call answered (Wing and Gong 1993, with the cache of Lowe 2017). Versions are used only as
- * names of values that a client had been shown. A search that is not over within its bound is a finding, not
- * a pass.
+ * Per-key linearizability checker that does not trust version order. It searches for an order of all calls
+ * that is consistent with real time and with each result (Wing and Gong 1993, with the cache of Lowe 2017).
+ * Versions serve only to identify values that clients have seen. Exceeding the step limit is a failure.
  */
 import { present } from '../present.js';
 import type { Finding, HistoryCall, WriteCall } from './history.js';
@@ -15,7 +14,7 @@ interface Step {
   id: number;
   invokedAt: number;
   returnedAt: number;
-  /** Need not have happened. */
+  /** Whether the step may be left out of the order. */
   optional: boolean;
   /** The state after the step; undefined if the step cannot happen in this state. */
   apply(state: State): State | undefined;
@@ -23,7 +22,10 @@ interface Step {
 
 export const searchStepsMax = 400_000;
 
-/** `lost`: calls that are no part of this history, but told clients versions that they may name in it. */
+/**
+ * Checks each key. `lost` lists calls outside the history that returned versions which its calls may
+ * reference.
+ */
 export function checkBySearch(
   history: readonly HistoryCall[],
   stepsMax = searchStepsMax,
@@ -34,7 +36,7 @@ export function checkBySearch(
     const merged = mergeTries(calls).calls;
     const names = namesOf([...(told.get(key) ?? []), ...merged]);
     const relevant = merged.filter((call) => isLinearizable(call));
-    // Writes of unknown outcome whose values nobody saw explain something only rarely: first without them.
+    // Unobserved writes with an unknown outcome are rarely needed, so search without them first.
     let found = search(stepsOf(relevant, names, false), stepsMax);
     if (found !== 'found') found = search(stepsOf(relevant, names, true), stepsMax);
     if (found === 'none') return `key ${key}: no order of its ${relevant.length} calls explains the answers`;
@@ -44,7 +46,7 @@ export function checkBySearch(
   return undefined;
 }
 
-/** Values by the versions under which clients were shown them. */
+/** Maps each version that a client has seen to its value. */
 function namesOf(calls: readonly HistoryCall[]): Map<string, string> {
   const names = new Map<string, string>();
   for (const call of calls) {
@@ -73,7 +75,7 @@ function stepsOf(calls: readonly HistoryCall[], names: Map<string, string>, with
     if (step === null) continue;
     if (call.kind === 'put' && call.result.type === 'unknown') {
       const at = seenAt.get(call.value);
-      // It has happened by the time someone saw its value.
+      // The write took effect no later than the first observation of its value.
       if (at !== undefined) Object.assign(step, { returnedAt: at, optional: false });
       else if (!withUnseen) continue;
     }
@@ -149,9 +151,7 @@ interface Frame {
   stateBefore: State;
 }
 
-/**
- * Depth first over the steps in the order of their invocation; `done` marks what stands in the order already.
- */
+/** Searches depth-first over the steps in invocation order. `done` flags the steps already linearized. */
 function search(unsorted: readonly Step[], stepsMax: number): 'found' | 'none' | 'bound' {
   const steps = [...unsorted].sort((a, b) => a.invokedAt - b.invokedAt || a.returnedAt - b.returnedAt);
   const count = steps.length;
@@ -199,7 +199,7 @@ function search(unsorted: readonly Step[], stepsMax: number): 'found' | 'none' |
 }
 
 /**
- * Nothing invoked after this may come next: something that is not in the order yet has returned before it.
+ * Returns the earliest return time of the pending steps. A step invoked after it cannot be linearized next.
  */
 function earliestReturn(steps: readonly Step[], done: Uint8Array): number {
   let earliest = Infinity;
@@ -211,7 +211,9 @@ function earliestReturn(steps: readonly Step[], done: Uint8Array): number {
   return earliest;
 }
 
-/** Steps that are done, as text: the length of the leading run, then the rest. */
+/**
+ * Encodes the set of linearized steps: the length of the leading run, then one character per remaining step.
+ */
 function fingerprint(done: Uint8Array): string {
   let lead = 0;
   while (lead < done.length && done[lead] === 1) lead += 1;

@@ -1,6 +1,6 @@
 /**
- * A mark is one instant of all partitions: if a write is at or below it, so is every write that was
- * acknowledged before that one began.
+ * Checks consistent cuts across partitions: a cut that includes a write must include every write that was
+ * acknowledged before that write started.
  */
 import type { Mark } from '../../../core/backup/mark.js';
 import { mergeTries, versionText } from './history.js';

@@ -1,6 +1,6 @@
 /**
- * The precondition of a write on a version (null: absent), written down a second time, apart from the code
- * that is checked.
+ * Evaluates a write precondition against the current version (null if the key is absent), independently of
+ * the implementation under test.
  */
 import type { Precondition, Version } from '../../../core/protocol/operation.js';
 

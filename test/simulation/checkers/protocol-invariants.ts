@@ -1,7 +1,7 @@
 /**
- * Invariants of the protocol, checked at every step on the replicas' own state: on what their disks hold, on
- * what the ring store holds, and on what they believe. This checker knows more than any replica does (every
- * disk at once), so it knows what is committed before anybody may act on it.
+ * Checks the protocol invariants after every step, against the disks, the ring store and the in-memory state
+ * of the replicas. The checker sees all disks, so it knows which entries are committed before any replica may
+ * act on them.
  */
 import { present } from '../present.js';
 import { entryContent } from '../../../core/protocol/entry.js';
@@ -14,10 +14,10 @@ import { SimulationFailure } from '../scheduler.js';
 import type { LogView } from '../storage/storage-engine.js';
 import { checkRingChange } from './ring-invariants.js';
 
-/** What a replica believes. */
+/** The in-memory state of a replica. */
 export interface ReplicaBelief {
   partition: number;
-  /** 0 if it does not serve. */
+  /** 0 if the replica is not serving as primary. */
   servingEpoch: number;
   promisedEpoch: number;
   syncedEpoch: number;
@@ -34,21 +34,21 @@ export interface RunIdentity {
 }
 
 interface PartitionTruth {
-  /** Configurations that the ring record ever held, by epoch. */
+  /** Every configuration that the ring has contained, by epoch. */
   configurations: Map<number, PartitionRecord>;
-  /** Where each epoch began, for the logs synced in it: one answer for all of them. */
+  /** The epoch start positions, by synced epoch. All logs synced in one epoch must agree on them. */
   starts: Map<number, readonly EpochStart[]>;
-  /** By epoch and store: the greatest position it ever held durably while synced in that epoch. */
+  /** The highest sequence number held durably while synced in an epoch, by epoch and store ID. */
   held: Map<number, Map<string, number>>;
-  /** By `epoch-seq`: what tells an entry from any other, and the request that it answers. */
+  /** The checksum and idempotency key of each entry, by `epoch-seq`. */
   entries: Map<string, { checksum: number; idempotencyKey: string }>;
-  /** Positions at which requests with an idempotency key are committed. */
+  /** The sequence number at which each idempotency key was committed. */
   requests: Map<string, number>;
   committedSeq: number;
-  /** By position: the epoch of the entry that is committed there. */
+  /** The epoch of the committed entry at each sequence number. */
   committedEpochs: Map<number, number>;
   serving: Map<number, string>;
-  /** After a loss was accepted: the first epoch since. A disk that was away knows more of those before. */
+  /** The first epoch after accepted data loss. A returning disk may hold more entries of earlier epochs. */
   begunAt: number;
 }
 
@@ -67,7 +67,7 @@ export function fail(reason: string): never {
   throw new SimulationFailure('invariant', reason);
 }
 
-/** A person accepted what is missing: what its first configuration since holds is all there ever was. */
+/** Resets the committed entries to those in the first configuration after accepted data loss. */
 function forgetLost(truth: PartitionTruth, epoch: number): void {
   const starts = truth.starts.get(epoch) ?? [];
   const heldBefore = (starts.at(-1)?.firstSeq ?? 1) - 1;
@@ -86,10 +86,10 @@ type KnownStores = Map<string, Map<number, LogView>>;
 
 export class ProtocolInvariants {
   private partitions: KnownPartitions = new Map();
-  /** The newest promise and synced epoch of each replica, by store. */
+  /** The latest promise and synced epoch of each replica, by store ID. */
   private stores: KnownStores = new Map();
 
-  /** `mayRepeat`: whether a request that is committed already may be committed again. */
+  /** @param mayRepeat - Returns whether an already committed request may be committed again. */
   constructor(private readonly mayRepeat: (idempotencyKey: string) => boolean = () => false) {}
 
   committedSeq(partition: number): number {
@@ -105,8 +105,8 @@ export class ProtocolInvariants {
     if (problem !== undefined) fail(problem);
     for (const [partition, record] of after.partitions.entries()) {
       if (record.epoch === 0 || before?.partitions[partition]?.epoch === record.epoch) continue;
-      // Of a document that is rebuilt one may have been replaced: the ring store checkers whether that is
-      // harmless.
+      // A ring recovered from workers may contain a superseded configuration. The ring store checks that this
+      // is safe.
       const isAdopted = before === null && this.truth(partition).configurations.has(record.epoch);
       if (isAdopted) continue;
       const known = before?.partitions[partition];
@@ -140,8 +140,7 @@ export class ProtocolInvariants {
   }
 
   /**
-   * Something of this replica became durable. `view` is the log on disk after it, null if the replica is
-   * gone.
+   * Records a durable write to a replica's log. `view` is the resulting log, or null if the replica is gone.
    */
   logWritten(storeId: string, partition: number, view: LogView | null, entries: readonly Entry[]): void {
     const truth = this.truth(partition);
@@ -205,7 +204,7 @@ export class ProtocolInvariants {
     }
   }
 
-  /** A commit quorum of an epoch's voters may now hold more. */
+  /** Advances the commit position to the highest that a commit quorum of the epoch's voters holds. */
   private advance(partition: number, truth: PartitionTruth, epoch: number): void {
     const record = truth.configurations.get(epoch);
     const held = truth.held.get(epoch);
@@ -234,7 +233,7 @@ export class ProtocolInvariants {
     truth.requests.set(idempotencyKey, seq);
   }
 
-  /** The replica came out of a backup: what it holds is committed, in an epoch that comes with the ring. */
+  /** Records a replica restored from a backup. All its entries count as committed in the restore epoch. */
   restored(storeId: string, partition: number, view: LogView | null): void {
     if (view === null) return;
     const { syncedEpoch, lastSeq } = view;
@@ -244,7 +243,7 @@ export class ProtocolInvariants {
     this.logWritten(storeId, partition, view, []);
   }
 
-  /** A replica was deleted on a record of this epoch. Call before `logWritten`. */
+  /** Checks a replica deletion based on a record of `recordEpoch`. Call before `logWritten`. */
   deleted(storeId: string, partition: number, recordEpoch: number): void {
     const promised = this.stores.get(storeId)?.get(partition)?.promisedEpoch ?? 0;
     if (promised > recordEpoch) {
@@ -254,7 +253,7 @@ export class ProtocolInvariants {
     }
   }
 
-  /** Committed in an older epoch although a newer configuration is true: the newer one has to hold it. */
+  /** Checks that the latest configuration holds the entries that were just committed in an older epoch. */
   private checkNewest(partition: number, truth: PartitionTruth, epoch: number): void {
     const record = present(truth.configurations.get(epoch));
     const seq = truth.committedSeq;
@@ -270,7 +269,7 @@ export class ProtocolInvariants {
     }
   }
 
-  /** Entries are about to be applied to a table. */
+  /** Checks that entries about to be applied to a table are committed. */
   applied(storeId: string, partition: number, entries: readonly Entry[]): void {
     const truth = this.truth(partition);
     if ((this.stores.get(storeId)?.get(partition)?.syncedEpoch ?? truth.begunAt) < truth.begunAt) return;
@@ -280,7 +279,7 @@ export class ProtocolInvariants {
     }
   }
 
-  /** What one run of a worker believes of a replica, after any step of it. */
+  /** Checks the in-memory state of a replica after a step of its worker process. */
   believed(run: RunIdentity, belief: ReplicaBelief): void {
     const truth = this.truth(belief.partition);
     if (belief.syncedEpoch < truth.begunAt) return;
@@ -320,25 +319,25 @@ export class ProtocolInvariants {
     truth.serving.set(servingEpoch, run.runId);
   }
 
-  /** Its log was corrupt: the replica may hold less from now on, but its promise stays. */
+  /** Records log corruption: the replica may lose entries, but must keep its promise. */
   logDamaged(storeId: string, partition: number): void {
     const replicas = this.stores.get(storeId);
     const before = replicas?.get(partition);
     if (before !== undefined) replicas?.set(partition, { ...before, syncedEpoch: 0, lastSeq: 0 });
   }
 
-  /** The disk was replaced by an older image: what it remembers may fall. */
+  /** Records a disk rollback, after which the store's promises and positions may decrease. */
   storeRestored(storeId: string): void {
     this.stores.delete(storeId);
   }
 
-  /** All that is known at this moment, to come back to it. */
+  /** Returns a snapshot of the checker's state for `restore`. */
   image(): unknown {
     const { partitions, stores } = this;
     return structuredClone({ partitions, stores });
   }
 
-  /** Everything that is checked has gone back to that moment. */
+  /** Restores a snapshot from `image` after the whole cluster was rolled back to that time. */
   restore(image: unknown): void {
     const { partitions, stores } = image as { partitions: KnownPartitions; stores: KnownStores };
     this.partitions = partitions;

@@ -1,12 +1,12 @@
 /**
- * Reads that promise less: an eventual read shows only what was committed, and a read that carries a version
- * shows nothing older than that version.
+ * Checks reads with relaxed consistency: an eventual read returns only committed values, and a read with a
+ * minimum version returns nothing older than that version.
  */
 import type { Version } from '../../../core/protocol/operation.js';
 import type { Finding, HistoryCall, ReadCall, WriteCall } from './history.js';
 import { byKey, compareVersions, isLinearizable, mergeTries, versionText } from './history.js';
 
-/** `isCommitted` knows, at the end of the run, what was ever committed. */
+/** Checks all reads. `isCommitted` reports whether a version was committed by the end of the run. */
 export function checkRelaxedReads(
   history: readonly HistoryCall[],
   isCommitted: (partition: number, version: Version) => boolean,
@@ -49,7 +49,7 @@ function checkAge(call: ReadCall, writes: readonly WriteCall[]): Finding {
   for (const write of writes) {
     if (write.result.type !== 'applied') continue;
     const { version } = write.result;
-    // After everything was restored, what is written then can have lower versions than a client remembers.
+    // After a full restore, new writes can have lower versions than a client has already seen.
     if (write.returnedAt > call.invokedAt && compareVersions(version, atLeast) !== 0) continue;
     if (compareVersions(version, atLeast) > 0 || compareVersions(version, newestVersion) <= 0) continue;
     newest = write;

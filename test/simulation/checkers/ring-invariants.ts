@@ -1,4 +1,4 @@
-/** What may change in the ring record from one version to the next. */
+/** Checks that each change from one ring version to the next is valid. */
 import type { PartitionRecord, RingRecord } from '../../../core/ring/ring-record.js';
 import { hasIdentity, isLossAccepted } from '../../../core/ring/ring-record.js';
 import type { Finding } from './history.js';
@@ -49,7 +49,7 @@ function checkChange(
       return `epoch ${after.epoch} committed over the attempt ${before.attempt}`;
     return undefined;
   }
-  // Epoch 0 is no configuration: it says who shall hold the partition at first.
+  // Epoch 0 is not a configuration; it only lists the intended initial replicas.
   if (after.epoch === 0) return undefined;
   const named = ({ primary, voters }: PartitionRecord) => JSON.stringify([primary, voters]);
   if (named(before) !== named(after)) return `changed within epoch ${after.epoch}`;

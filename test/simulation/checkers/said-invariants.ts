@@ -1,6 +1,6 @@
 /**
- * What a worker says is held against what its own disk holds at that moment: a promise, a position or an
- * acknowledgement that is not durable yet is a lie that only a crash would show.
+ * Validates the messages that a worker sends against its disk at that moment. A promise, position or
+ * acknowledgement that is not yet durable is a bug that otherwise only a crash would expose.
  */
 import type { WorkerReport } from '../../../core/protocol/control-message.js';
 import type { PeerMessage } from '../../../core/protocol/peer-message.js';
@@ -24,7 +24,9 @@ export function checkSaidToPeer(worker: string, message: PeerMessage, logView: L
   }
 }
 
-/** `isStale`: the fence that this answers was based on an older ring than the worker stores. */
+/**
+ * Checks a fence response. `isStale` reports whether the fence was based on an older ring than the worker's.
+ */
 export function checkSaidToController(
   worker: string,
   report: WorkerReport,
@@ -39,7 +41,7 @@ export function checkSaidToController(
     const view = logView(item.partition);
     const name = `partition ${item.partition} of ${worker}: answered the fence of ${report.epoch}`;
     if ((view?.promisedEpoch ?? 0) < report.epoch) fail(`${name} before its promise was durable`);
-    // Once synced in the epoch itself its log grows again.
+    // Once the replica is synced in the fence's epoch, its log grows again.
     if (item.syncedEpoch === report.epoch || view?.syncedEpoch !== item.syncedEpoch) continue;
     if (view.lastSeq !== item.lastSeq) {
       fail(`${name} with ${item.lastSeq}, holds ${view.lastSeq}`);

@@ -1,11 +1,11 @@
 /**
- * Linearizability of every key, in n log n, by the versions that replies carry: a key's writes are ordered by
- * their versions, so it is enough that this order agrees with real time. A call stands at the version it
- * wrote or saw; whatever returned before another was invoked must not stand after it.
+ * Per-key linearizability checker that runs in O(n log n) by using the versions in responses. Versions order
+ * the writes to a key, so it suffices to check that this order agrees with real time. Each call is placed at
+ * the version it wrote or read, and must not be placed before a call that returned before it was invoked.
  *
- * What saw an absent key names no version. It stands at the first delete (or the beginning) that real time
- * allows; where a delete whose outcome is unknown may have come in between, anything goes, and the search
- * that trusts no version decides.
+ * A call that found the key absent has no version. It is placed at the first delete (or the initial state)
+ * that real time allows. If a delete with an unknown outcome may have intervened, the call is left to the
+ * search in `linearization-search.ts`.
  */
 import { present } from '../present.js';
 import { preconditionMatches } from './precondition.js';
@@ -34,7 +34,7 @@ export function checkVersions(history: readonly HistoryCall[]): Finding {
 class KeyChecker {
   private readonly writes: KnownWrite[] = [];
   private readonly byVersion = new Map<string, KnownWrite>();
-  /** When the first write (and the first delete) was invoked whose outcome is unknown. */
+  /** The invocation times of the first write and the first delete with an unknown outcome. */
   private firstUnknownAt = Infinity;
   private firstUnknownDeleteAt = Infinity;
 
@@ -50,7 +50,7 @@ class KeyChecker {
     return this.collectWrites() ?? this.checkValues() ?? this.checkTime() ?? this.checkStates();
   }
 
-  /** All versions that anyone was told, each with the one thing that wrote it. */
+  /** Collects all versions returned to clients, and checks that each belongs to exactly one write. */
   private collectWrites(): Finding {
     const known = this.byVersion;
     const byValue = new Map<string, WriteCall>();
@@ -85,7 +85,7 @@ class KeyChecker {
     return undefined;
   }
 
-  /** One value, one version. */
+  /** Checks that each value has only one version. */
   private checkValues(): Finding {
     const versions = new Map<string, Version>();
     for (const { value, version } of this.writes) {
@@ -105,7 +105,7 @@ class KeyChecker {
       if (!isLinearizable(call) || call.returnedAt === Infinity) continue;
       events.push({ at: call.invokedAt, call, returns: false }, { at: call.returnedAt, call, returns: true });
     }
-    // At one moment invocations come first: such calls count as concurrent.
+    // Invocations sort first on a tie, so such calls count as concurrent.
     events.sort((a, b) => a.at - b.at || Number(a.returns) - Number(b.returns));
     let floor = beginning;
     const floors = new Map<HistoryCall, Version>();
@@ -123,7 +123,8 @@ class KeyChecker {
   }
 
   /**
-   * Where the call stands, at or after `least`; null if it says nothing; a text if it cannot stand anywhere.
+   * Returns the position of the call at or after `least`, null if the call imposes no constraint, or a
+   * description of the violation if no position is valid.
    */
   private positionOf(call: HistoryCall, least: Version): Version | string | null {
     const { result } = call;
@@ -171,7 +172,7 @@ class KeyChecker {
     return next.version;
   }
 
-  /** How many known writes have a version up to this one. */
+  /** Returns the number of known writes with a version up to and including `version`. */
   private indexAfter(version: Version): number {
     let low = 0;
     let high = this.writes.length;
@@ -183,7 +184,7 @@ class KeyChecker {
     return low;
   }
 
-  /** What a write says of the state before it has to fit the write before it. */
+  /** Checks that the prior state reported by each write matches the preceding write. */
   private checkStates(): Finding {
     for (const [index, write] of this.writes.entries()) {
       const { call } = write;
@@ -191,7 +192,7 @@ class KeyChecker {
       const before = this.writes[index - 1];
       const wasAbsent = before === undefined || before.value === null;
       const current = wasAbsent ? null : before.version;
-      // Otherwise a write whose outcome is unknown may stand right before this one.
+      // Otherwise a write with an unknown outcome may directly precede this one.
       if (this.firstUnknownAt > call.returnedAt) {
         if (call.kind === 'put' && call.result.created === !wasAbsent) {
           return `write ${call.id} says ${wasAbsent ? 'replaced' : 'created'} after ${versionText(current)}`;

@@ -1,12 +1,14 @@
 /**
- * No version is ever given to two values, whatever was restored in between: a client that holds one of a
- * value that is gone must not be told that nothing has changed.
+ * Checks that a version is never assigned to two values, even across restores. Otherwise a client holding the
+ * version of a lost value would conclude that the key is unchanged.
  */
 import type { Version } from '../../../core/protocol/operation.js';
 import type { Finding, HistoryCall } from './history.js';
 import { versionText } from './history.js';
 
-/** `lost`: what clients were told after the instant that everything went back to. */
+/**
+ * Compares `history` with `lost`, the calls made after the point in time to which the cluster was restored.
+ */
 export function checkVersionsAcrossLives(
   lost: readonly HistoryCall[],
   history: readonly HistoryCall[],

@@ -1,13 +1,13 @@
 /**
- * The two files of a store on a small disk: they grow, and what is empty inside of one is used again by it
- * alone. (A table gives room back where it is much: disks here are smaller than that.) What the table takes
- * is written ahead of its file first.
+ * Models the space that the log and table files use on a small disk. Files only grow, and free space inside a
+ * file is reused only by that file. (A real table reclaims large amounts of free space, but these disks are
+ * too small for that.) Table writes go to the WAL first.
  */
 import type { LogCommand } from '../../../core/protocol/log-command.js';
 import type { DiskSpace } from '../../../core/replication/state/disk-pressure.js';
 import type { FileContent, StorageEngine } from './storage-engine.js';
 
-/** A promise, a note, and what stands around each entry. */
+/** Estimated size of a log command without its entries, in bytes. */
 const commandBytes = 100;
 
 export class DiskFiles {
@@ -49,7 +49,7 @@ export class DiskFiles {
     return Math.max(0, this.totalBytes - this.files.log - this.files.table);
   }
 
-  /** Answers whether a transaction fits, and makes the file as large as it needs. */
+  /** Returns whether a transaction fits, and grows the file if so. */
   private take(file: keyof FileContent, bytes: number, aheadBytes: number): boolean {
     const more = Math.max(0, this.measure()[file] + bytes - this.files[file]);
     if (Math.max(more, aheadBytes) > this.freeBytes) return false;
@@ -57,7 +57,7 @@ export class DiskFiles {
     return true;
   }
 
-  /** The files are at least as large as what they hold; those of a new store begin anew. */
+  /** Returns the content sizes and grows the files to match. A new local store starts with empty files. */
   private measure(): FileContent {
     const { files, engine } = this;
     if (engine.storeId !== this.storeId) Object.assign(files, { log: 0, table: 0 });

@@ -1,6 +1,6 @@
 /**
- * The modelled storage: log and table in plain JavaScript. The table has a page cache: what was written since
- * the last checkpoint may be gone after a loss of power, all of it or all from some write on.
+ * A model storage engine with the log and table in plain JavaScript. The table has a page cache: a power loss
+ * may discard any suffix of the writes since the last checkpoint.
  */
 import { present } from '../present.js';
 import { AssertionError } from '../../../core/assert.js';
@@ -61,14 +61,14 @@ interface ModelImage {
 export class ModelEngine implements StorageEngine {
   private log: ModelLog | null = null;
   private table: ModelTableState = { storeId: '', partitions: new Map() };
-  /** The table as a loss of power would leave it, and what was written since. */
+  /** The table as of the last checkpoint; `unsynced` holds the writes since then. */
   private synced: ModelTableState = { storeId: '', partitions: new Map() };
   private unsynced: ((table: ModelTableState) => void)[] = [];
   private readonly copies = new Map<number, OpenCopy>();
   private copyHandle = 0;
-  /** There may be a corrupt row. */
+  /** Whether the table may contain a corrupt row. */
   private corrupt = false;
-  /** By partition: the position of an entry that the next start finds corrupt. */
+  /** The sequence number of an entry that the next start will find corrupt, by partition. */
   private readonly corruptSeqs = new Map<number, number>();
 
   constructor(
@@ -205,7 +205,7 @@ export class ModelEngine implements StorageEngine {
     return { status: 'open', store: this.recovered(log) };
   }
 
-  /** Why the store has to be put aside; '' if there is no reason. */
+  /** Recovers a partition. Returns the reason to quarantine the local store, or '' if there is none. */
   private recoverPartition(log: ModelLog, replica: LogReplica): string {
     const { partition, copyNumber } = replica;
     if (replica.syncedEpoch === 0) {
@@ -287,7 +287,7 @@ export class ModelEngine implements StorageEngine {
     for (const write of this.unsynced.slice(0, kept)) write(this.synced);
     this.unsynced = [];
     this.table = copyTable(this.synced);
-    // What was overwritten in vain may be there again.
+    // A corrupt row reappears if the write that replaced it was lost.
     this.corrupt = true;
     return outcome;
   }

@@ -1,7 +1,7 @@
 /**
- * A model of the log file in memory: the shipping rules (`execute`) on plain maps instead of SQLite. Each
- * transaction is durable when it is over, as `synchronous=FULL` has it; what was in flight at a crash is the
- * simulated disk's business.
+ * An in-memory model of the log file: the production log commands (`execute`) on maps instead of SQLite. Each
+ * transaction is durable on completion, as with `synchronous=FULL`. The simulated disk decides the outcome of
+ * a commit in flight at a crash.
  */
 import type { Entry } from '../../../core/protocol/entry.js';
 import type { LogCommand, LogResult, PeerRun, StoreRun } from '../../../core/protocol/log-command.js';
@@ -45,7 +45,7 @@ export class ModelLog implements LogTransaction {
     this.runs = [...this.runs, { bootCount: this.bootCount, runId, begunAt: this.position }].slice(-runsMax);
   }
 
-  /** Another log with the same content. */
+  /** Returns an independent copy of the log. */
   copy(): ModelLog {
     const copy = new ModelLog(this.storeId);
     copy.bootCount = this.bootCount;

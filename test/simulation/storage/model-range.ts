@@ -1,4 +1,4 @@
-/** Reads of many keys in the model of the table: in the order of their bytes, as plainly as can be. */
+/** A minimal implementation of range reads on the model table, in byte order. */
 import { placeAfter } from '../../../core/protocol/key-range.js';
 import type { RangeRead, TableRange } from '../../../core/protocol/range-read.js';
 import { rangeTest } from '../../../core/replication/primary/range-merge.js';

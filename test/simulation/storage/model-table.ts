@@ -1,7 +1,7 @@
 /**
- * A model of the key-value table: rows and remembered replies of each partition, stages of copies, and copies
- * being read. Every change is a step that can be done again, so that the page cache can be taken apart after
- * a loss of power.
+ * A model of the key-value table: the rows and idempotency records of each partition, and incoming and
+ * outgoing snapshots. Every change can be replayed, so that a power loss can keep only part of the page
+ * cache.
  */
 import { present } from '../present.js';
 import { entryChanges, entryResult } from '../../../core/protocol/entry-changes.js';
@@ -41,15 +41,15 @@ export interface ModelReply extends RememberedReply {
 
 export interface ModelContents {
   rows: Map<string, ModelRow>;
-  /** In the order of their log positions. */
+  /** The idempotency records, in log order. */
   replies: Map<string, ModelReply>;
-  /** Of the newest entry. */
+  /** The log time of the latest entry. */
   logTime: number;
 }
 
 export interface ModelTablePartition extends ModelContents {
   appliedSeq: number;
-  /** Of the copy that it came from; 0 if from none. */
+  /** The number of the snapshot that the partition was installed from; 0 if none. */
   copyNumber: number;
   stage: (ModelContents & { number: number; atSeq: number; nextChunk: number; complete: boolean }) | null;
 }
@@ -161,7 +161,10 @@ function prune(partition: ModelTablePartition, logTime: number, limits: Limits):
   }
 }
 
-/** Some of the contents, from the front; `rowsFrom` and `repliesFrom` count what was packed before. */
+/**
+ * Encodes the next snapshot chunk, starting at row `rowsFrom`. The last chunk includes the idempotency
+ * records.
+ */
 export function packContents(
   contents: { rows: ModelRow[]; replies: ModelReply[]; logTime: number },
   rowsFrom: number,
@@ -231,7 +234,7 @@ export function stageChunk(partition: ModelTablePartition, chunk: StagedChunk): 
   return 'staged';
 }
 
-/** The stage becomes the table, if it is the one that is meant. */
+/** Installs the staged snapshot if its number is `stageNumber`. */
 export function adoptStage(partition: ModelTablePartition, stageNumber: number): void {
   const stage = partition.stage;
   if (stage?.number !== stageNumber) return;
@@ -243,7 +246,7 @@ export function adoptStage(partition: ModelTablePartition, stageNumber: number):
   partition.stage = null;
 }
 
-/** Rows and stages; what else the file holds is small. */
+/** Returns the size of the rows and staged snapshots in bytes. Other contents are negligible. */
 export function tableBytes({ partitions }: ModelTableState): number {
   let bytes = 0;
   for (const { rows, stage } of partitions.values()) {

@@ -1,6 +1,6 @@
 /**
- * The storage that ships, on SQLite databases in memory. A killed process leaves them as they are; a loss of
- * power may set the table back to its last synced image (the log is synced with each commit).
+ * The production storage engine on in-memory SQLite databases. Killing a process leaves them unchanged. A
+ * power loss may revert the table to its last synced state; the log is synced on every commit.
  */
 import Database from 'better-sqlite3';
 import { assert } from '../../../core/assert.js';
@@ -46,14 +46,14 @@ export class ShippingEngine implements StorageEngine {
   private log: LogFile | null = null;
   private table: TableFile | null = null;
   private databases: { log: Database.Database; table: Database.Database };
-  /** The table as a loss of power would leave it. */
+  /** The table as of the last sync. */
   private syncedTable: Buffer | null = null;
   private unsynced = false;
   private readonly copies = new Map<number, TableCopy>();
   private copyHandle = 0;
-  /** There may be a corrupt row. */
+  /** Whether the table may contain a corrupt row. */
   private corrupt = false;
-  /** Partitions with an entry that the next start finds corrupt. */
+  /** Partitions with an entry that the next start will find corrupt. */
   private readonly corruptLogs = new Set<number>();
 
   constructor(
@@ -174,7 +174,7 @@ export class ShippingEngine implements StorageEngine {
     this.databases.table.close();
     this.databases.table = new Database(this.syncedTable);
     this.table = null;
-    // What was overwritten in vain may be there again.
+    // A corrupt row reappears if the write that replaced it was lost.
     this.corrupt = true;
     return 'lost';
   }
@@ -211,7 +211,7 @@ export class ShippingEngine implements StorageEngine {
 
   damageRow(random: Random): boolean {
     const database = this.databases.table;
-    // A disk that nobody has opened since it was wiped holds nothing.
+    // A wiped disk has no schema until it is opened.
     if (database.prepare("SELECT 1 FROM sqlite_schema WHERE name = 'rows'").get() === undefined) return false;
     const ids = database
       .prepare<[], number>('SELECT id FROM rows WHERE slot IN (SELECT slot FROM replicas) ORDER BY id')
@@ -229,7 +229,7 @@ export class ShippingEngine implements StorageEngine {
     const replicas = (this.log?.summaries() ?? []).filter(({ lastSeq, baseSeq }) => lastSeq > baseSeq);
     if (replicas.length === 0) return null;
     const { partition, lastSeq, baseSeq } = random.pick(replicas);
-    // Large entries lie in several blocks: they are left alone.
+    // Large entries that span several blocks are skipped.
     if (!spoilEntry(this.databases.log, partition, random.integer(baseSeq + 1, lastSeq))) return null;
     this.corruptLogs.add(partition);
     return partition;
@@ -241,7 +241,7 @@ export class ShippingEngine implements StorageEngine {
 
   private corruptTables(): number[] {
     if (!this.corrupt) return [];
-    // While nobody has the file open any of them may be.
+    // While the table is closed, any partition may be corrupt.
     if (this.table === null) return this.log?.summaries().map(({ partition }) => partition) ?? [];
     const positions = this.table.positions();
     const isCorrupt = (partition: number) =>

@@ -1,9 +1,9 @@
 /**
- * The disk of one worker: a storage engine behind the worker's `Log` and `Table` ports, with the time that a
- * commit takes and the faults that a disk has. It outlives the processes that use it.
+ * The disk of one worker: a storage engine behind the `Log` and `Table` ports, with simulated latency and
+ * disk faults. It outlives the processes that use it.
  *
- * Commits are made one at a time, each of everything that waits (group commit). At a crash the one in flight
- * has happened or has not.
+ * Commits run one at a time, each including all waiting commands (group commit). At a crash, the commit in
+ * flight is applied either fully or not at all.
  */
 import type { Entry } from '../../../core/protocol/entry.js';
 import type { LogCommand, LogResult } from '../../../core/protocol/log-command.js';
@@ -17,12 +17,12 @@ import { DiskFiles } from './disk-files.js';
 import type { Ending, StorageEngine } from './storage-engine.js';
 
 export interface DiskProfile {
-  /** Of a small disk, which fills up as files do; null for one with room for everything. */
+  /** The capacity in bytes; null for unlimited. */
   totalBytes: number | null;
   commitMs: number;
   commitJitterMs: number;
   tableMs: number;
-  /** Of a read: the process hangs in it for so long. */
+  /** The probability that the process hangs in a read, for up to `hangMsMax`. */
   hangChance: number;
   hangMsMax: number;
 }
@@ -32,19 +32,19 @@ interface Submission {
   done: (results: LogResult[]) => void;
 }
 
-/** Of a disk with room for everything. */
+/** The size that an unlimited disk reports. */
 const plentyBytes = 1e9;
-/** Below the reserve, which is a twentieth, and above what deletions leave alone. */
+/** Free fraction of a nearly full disk: below the 5% reserve, but above the minimum that deletions need. */
 const littleRoom = 0.04;
 
-/** Told of everything that became durable. */
+/** Called after each durable commit. */
 export type DiskObserver = (commands: LogCommand[], results: LogResult[]) => void;
 
 export class SimulatedDisk {
   full = false;
-  /** Hardly any room is left, but what is small still fits. */
+  /** Whether the disk is nearly full. Small writes still fit. */
   low = false;
-  /** The next commit ends in an I/O error. */
+  /** Whether the next commit fails with an I/O error. */
   failNextCommit = false;
   onCommit: DiskObserver = () => undefined;
   onApply: (batches: { partition: number; entries: readonly Entry[] }[]) => void = () => undefined;
@@ -65,7 +65,7 @@ export class SimulatedDisk {
     this.files = profile.totalBytes === null ? null : new DiskFiles(profile.totalBytes, engine);
   }
 
-  /** As the program measures it. */
+  /** Returns the disk space as the worker measures it. */
   space(): DiskSpace {
     const nothing = { emptyInTableBytes: 0, emptyInLogBytes: 0, keptInLogBytes: 0, putAside: [] };
     const space = this.files?.space() ?? { freeBytes: plentyBytes, totalBytes: plentyBytes, ...nothing };
@@ -74,7 +74,7 @@ export class SimulatedDisk {
     return { ...space, ...nothing, freeBytes: Math.min(space.freeBytes, freeBytes) };
   }
 
-  /** It gets room for everything. */
+  /** Removes the capacity limit. */
   enlarge(): void {
     this.files = null;
   }
@@ -84,21 +84,19 @@ export class SimulatedDisk {
     return !this.full && fits !== false;
   }
 
-  /** Something was handed to the log that is not durable yet. */
+  /** Whether a log commit is in flight. */
   get isCommitting(): boolean {
     return this.inFlight.length > 0;
   }
 
-  /**
-   * The volume was taken away from a process that lives on: nothing that it writes from now on is ever done.
-   */
+  /** Detaches the volume from a running process, whose writes then never complete. */
   detach(): void {
     this.detached = true;
     this.inFlight = [];
     this.waiting = [];
   }
 
-  /** The process that used the disk is gone. */
+  /** Handles the termination of the process that used the disk. */
   end(ending: Ending): void {
     if (this.inFlight.length > 0) {
       const happened = this.random.chance(0.5) && !this.full;
@@ -111,7 +109,7 @@ export class SimulatedDisk {
     if (lost !== null) this.coverage.count(`unsynced table writes ${lost}`);
   }
 
-  /** An error while committing ends the process; `onFailure` does that. */
+  /** Returns the `Log` port. A commit error calls `onFailure`, which must terminate the process. */
   log(process: SimulatedProcess, onFailure: () => void): Log {
     const { engine } = this;
     return {
@@ -134,7 +132,7 @@ export class SimulatedDisk {
 
   table(process: SimulatedProcess): Table {
     const { engine } = this;
-    // One thread does all the work on the table, in order.
+    // A single thread runs all table operations in order.
     const later = (label: string, run: () => void) => {
       this.tableAt = Math.max(this.tableAt, this.scheduler.now) + this.tableDelay();
       process.later(this.tableAt - this.scheduler.now, label, () => {
@@ -154,7 +152,7 @@ export class SimulatedDisk {
       },
       valueBytes: (partition, key) => engine.valueBytes(partition, key),
       readRange: (partition, read) => engine.readRange(partition, read),
-      // A process that was killed while it hung in the call before does nothing more that counts.
+      // The process may have been killed while it hung in the previous call.
       getReply: (partition, idempotencyKey) =>
         process.alive ? engine.getReply(partition, idempotencyKey) : null,
       apply: (batches, dataFormat, done) =>

@@ -1,7 +1,7 @@
 /**
- * What the simulated disk needs of a storage: the work of the two files, done at once and without faults.
- * There are two: the shipping code on SQLite in memory, and a model in plain JavaScript, which is faster and
- * whose page cache can be taken apart.
+ * The storage interface behind the simulated disk: synchronous, fault-free operations on the log and table
+ * files. It has two implementations: the production code on in-memory SQLite, and a faster JavaScript model
+ * that can lose part of its page cache.
  */
 import type { Entry } from '../../../core/protocol/entry.js';
 import type {
@@ -24,7 +24,7 @@ export interface StagedChunk {
   last: boolean;
 }
 
-/** What a checker sees of one replica's log. */
+/** The state of one replica's log, as exposed to checkers. */
 export interface LogView {
   partition: number;
   promisedEpoch: number;
@@ -32,43 +32,43 @@ export interface LogView {
   epochStarts: readonly EpochStart[];
   baseSeq: number;
   lastSeq: number;
-  /** Emptied because its table was corrupt. */
+  /** Whether the log was discarded because of corruption. */
   lostLog: boolean;
 }
 
 export interface TableView {
   appliedSeq: number;
-  /** By key as text. */
+  /** The rows, by key as text. */
   rows: Map<string, { epoch: number; seq: number; value: string; corrupt: boolean }>;
 }
 
 /**
- * `lostData`: the files hold less than they once said; the store must be put aside. `foreign`: they belong to
- * another worker, and nobody may touch them.
+ * The result of opening a local store. `lostData`: the files have lost data and must be quarantined.
+ * `foreign`: they belong to another worker and must not be modified.
  */
 export type Opened =
   { status: 'open'; store: RecoveredStore } | { status: 'lostData' | 'foreign'; reason: string };
 
-/** Bytes of what the two files hold that counts. */
+/** The size of the live data in each file, in bytes. */
 export interface FileContent {
   log: number;
   table: number;
 }
 
-/** How the process that had the files open ended. */
+/** How the process that had the files open terminated. */
 export type Ending = 'killed' | 'power';
 
 export type LostWrites = 'lost' | 'torn' | 'kept';
 
-/** The files of one store as they are at one moment. */
+/** A point-in-time snapshot of the files of a local store. */
 export type StorageImage = unknown;
 
 export interface StorageEngine {
-  /** Of the store that the files hold now; '' if there is none. */
+  /** The ID of the local store in the files; '' if there is none. */
   readonly storeId: string;
   /** See `Log.position`. */
   readonly position: number;
-  /** One transaction of the log file: durable when it returns. */
+  /** Runs one log transaction, which is durable on return. */
   execute(commands: LogCommand[]): LogResult[];
   readLog(partition: number, fromSeq: number, bytesMax: number): Entry[];
 
@@ -83,31 +83,31 @@ export interface StorageEngine {
   readCopy(handle: number, bytesMax: number): { rows: Uint8Array; last: boolean };
   closeCopy(handle: number): void;
   stage(partition: number, chunk: StagedChunk): 'staged' | 'malformed';
-  /** Answers the log time of the newest entry that the copy holds. */
+  /** Installs a staged snapshot, and returns the log time of its latest entry. */
   installCopy(partition: number, stageNumber: number): number;
   drop(partition: number): void;
 
   /**
-   * Opens the files as a process that starts does: recovery, and one more boot. Creates a store if there is
-   * none.
+   * Opens the files as at process start: runs recovery and increments the boot count. Creates a local store
+   * if there is none.
    */
   open(run: BeginningRun): Opened;
-  /** The process is gone; what a loss of power does to what was not synced is up to chance. */
+  /** Handles process termination. A power loss randomly keeps or discards unsynced writes. */
   end(ending: Ending, random: Random): LostWrites | null;
   image(): StorageImage;
   restore(image: StorageImage): void;
-  /** The files are gone. */
+  /** Deletes the files. */
   wipe(): void;
-  /** Flips a bit in the value of one row of the table; false if there is none. */
+  /** Corrupts the value of one table row. Returns false if there are no rows. */
   damageRow(random: Random): boolean;
 
   /**
-   * While no process has the files open: flips a bit in an entry of one partition's log, which the next start
-   * finds. The partition; null if there is none.
+   * Corrupts an entry in one partition's log, which the next start detects. The files must be closed. Returns
+   * the partition, or null if no entry was corrupted.
    */
   damageLog(random: Random): number | null;
 
-  /** Partitions with a row whose checksum is wrong, as a scrub finds them, or with a log that was corrupt. */
+  /** Returns the partitions with a corrupt log or a row checksum mismatch, as a scrub would find. */
   corruptPartitions(): number[];
 
   contentBytes(): FileContent;
@@ -116,10 +116,10 @@ export interface StorageEngine {
   tableView(partition: number): TableView;
 }
 
-/** An image of a disk, to come back to it. */
+/** A disk snapshot kept for a later rollback. */
 export interface KeptDisk {
   image: StorageImage;
   storeId: string;
-  /** Of its worker, by then. */
+  /** The number of times the worker had started when the snapshot was taken. */
   starts: number;
 }

@@ -1,4 +1,4 @@
-/** Values in a simulation are a short name, then padding: the name is all that matters. */
+/** Simulated values consist of a short name, which identifies the value, followed by padding. */
 
 const padding = '.';
 
