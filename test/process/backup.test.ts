@@ -165,7 +165,8 @@ it('does not revive a key that expired after the backup of an idle partition', a
   const target = new KeyedTarget(new FolderTarget(place), keysFor([], { KVORUM_BACKUP_IDENTITY: keyFile }));
   const reader = await BackupReader.open(target, (await listBackups(target))[0]?.folder ?? '', folder);
   const restored = await reader.partition(partitionOf(Buffer.from('session'), 8));
-  const wanted = { prefix: Buffer.from('session'), passedMs: 0, wallMs: 0, ended: () => undefined };
+  let expired = 0;
+  const wanted = { prefix: Buffer.from('session'), passedMs: 0, wallMs: 0, ended: () => void (expired += 1) };
   // On a very slow machine the key expires before the backup is taken.
   const [{ ttl = Infinity } = { ttl: 0 }] = returnedRows(restored, wanted);
   restored.close();
@@ -174,6 +175,8 @@ it('does not revive a key that expired after the backup of an idle partition', a
 
   await until(0);
   const source = ['--from', place, '--backup-identity', keyFile, '--endpoint', cluster.workerUrl(0)];
-  expect((await kvorum('restore', 'session', ...source)).code).toBe(0);
+  // The command exits with 1 if the backup does not contain the key.
+  const code = ttl > 0 || expired > 0 ? 0 : 1;
+  expect(await kvorum('restore', 'session', ...source)).toMatchObject({ code });
   expect(await secondsLeft()).toBe(0);
 });
