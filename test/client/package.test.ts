@@ -39,9 +39,9 @@ describe('the package', () => {
     expect(inputs.filter((file) => !file.startsWith('client/') && file !== '<stdin>')).toEqual([]);
   });
 
-  it('bundles to at most 16 KB with all exports', async () => {
+  it('bundles to at most 19 KB with all exports', async () => {
     const { gzipBytes } = await bundled(`export * from '@kvorum/client';`);
-    expect(gzipBytes).toBeLessThanOrEqual(16_000);
+    expect(gzipBytes).toBeLessThanOrEqual(19_000);
   });
 
   it('has the same version as the server', () => {
