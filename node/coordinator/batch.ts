@@ -1,8 +1,5 @@
 /** Runs many independent operations with bounded concurrency. Operations on the same key run in order. */
-import { keyText } from '../../core/protocol/entry.js';
-import type { Operation, ReadOutcome, WriteOutcome } from '../../core/protocol/operation.js';
 import { thresholds } from '../../core/thresholds.js';
-import type { Store } from '../ports.js';
 
 /** A read counts as this many writes in flight, because it returns a value of unknown size. */
 export const readWeight = 8;
@@ -80,34 +77,5 @@ export class KeyOrderedRun<Item> {
     else this.ready.push(following);
     if (this.left === 0) this.runner.done();
     else this.dispatch();
-  }
-}
-
-export interface BatchAnswers {
-  read(index: number, outcome: ReadOutcome): void;
-  write(index: number, outcome: WriteOutcome): void;
-  done(): void;
-}
-
-/** A {@link KeyOrderedRun} of single-key reads and writes. */
-export class Batch extends KeyOrderedRun<Operation> {
-  constructor(store: Pick<Store, 'read' | 'write'>, operations: readonly Operation[], answers: BatchAnswers) {
-    super(operations, {
-      keyOf: (operation) => (operation.keyText ??= keyText(operation.key)),
-      weightOf: (operation) => ('type' in operation ? 1 : readWeight),
-      perform(operation, index, performed) {
-        if ('type' in operation)
-          store.write(operation, (outcome) => {
-            answers.write(index, outcome);
-            performed();
-          });
-        else
-          store.read(operation, (outcome) => {
-            answers.read(index, outcome);
-            performed();
-          });
-      },
-      done: () => answers.done(),
-    });
   }
 }
