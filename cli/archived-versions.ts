@@ -6,9 +6,9 @@ import path from 'node:path';
 import { createInterface } from 'node:readline';
 import { inspect, InvalidRequestError, UnavailableError } from '../client/index.js';
 import type { Collection, ExpiryOptions, Undone } from '../client/index.js';
-import { runningClusterId } from './backup-command.js';
+import { runningClusterId } from './commands/backup.js';
 import { UsageError } from './exit-codes.js';
-import type { StoreOptions } from './store-options.js';
+import type { StoreOptions } from './connection/connection-options.js';
 
 export interface ArchivedVersion {
   version: string;

@@ -4,8 +4,8 @@ import { KvorumError } from '../client/index.js';
 import { endingOf, exitCodes } from './exit-codes.js';
 import type { Ending } from './exit-codes.js';
 import { say } from './output.js';
-import { createProgram } from './program.js';
-import { isUsualStore } from './store-options.js';
+import { createProgram } from './root-command.js';
+import { isUsualStore } from './connection/connection-options.js';
 
 const hint = 'kvorum start starts a store on this machine; --endpoint or KVORUM_URL names another';
 

@@ -4,23 +4,27 @@
  */
 import { InvalidArgumentError, Option } from 'commander';
 import type { Command } from 'commander';
-import { backup, isBackupPlace, verifyBackups } from './backup-command.js';
-import type { BackupCommandOptions, VerifyBackupOptions } from './backup-command.js';
-import { makeBackupKey } from './backup-key-command.js';
-import { runExport, runImport, runVerify } from './file-commands.js';
-import type { ExportCommandOptions, ImportCommandOptions, VerifyCommandOptions } from './file-commands.js';
-import { history, undo } from './history-commands.js';
-import type { HistoryCommandOptions, UndoCommandOptions } from './history-commands.js';
-import { lock } from './lock-command.js';
-import type { LockOptions } from './lock-command.js';
-import { incr, ls, txn } from './many-keys-commands.js';
-import type { IncrOptions, LsOptions } from './many-keys-commands.js';
-import type { Run } from './program.js';
-import { restoreKeys } from './restore-command.js';
-import type { RestoreKeysOptions } from './restore-command.js';
-import type { StoreOptions } from './store-options.js';
-import { watch } from './watch-command.js';
-import type { WatchCommandOptions } from './watch-command.js';
+import { backup, isBackupPlace, verifyBackups } from './commands/backup.js';
+import type { BackupCommandOptions, VerifyBackupOptions } from './commands/backup.js';
+import { makeBackupKey } from './commands/backup-keygen.js';
+import { runExport, runImport, runVerify } from './commands/import-export.js';
+import type {
+  ExportCommandOptions,
+  ImportCommandOptions,
+  VerifyCommandOptions,
+} from './commands/import-export.js';
+import { history, undo } from './commands/history.js';
+import type { HistoryCommandOptions, UndoCommandOptions } from './commands/history.js';
+import { lock } from './commands/lock.js';
+import type { LockOptions } from './commands/lock.js';
+import { incr, ls, txn } from './commands/multi-key.js';
+import type { IncrOptions, LsOptions } from './commands/multi-key.js';
+import type { Run } from './root-command.js';
+import { restoreKeys } from './commands/restore.js';
+import type { RestoreKeysOptions } from './commands/restore.js';
+import type { StoreOptions } from './connection/connection-options.js';
+import { watch } from './commands/watch.js';
+import type { WatchCommandOptions } from './commands/watch.js';
 
 const prefixText = 'what the keys begin with; without it all of them';
 const fileText = 'a file that `export` has written, or - for stdin';

@@ -1,7 +1,7 @@
 /** Tests the data browser with TLS and token authentication, both directly and through `kvorum ui`. */
 import { afterAll, afterEach, beforeAll, expect, it, jest } from '@jest/globals';
 import type { Browser, Page } from 'playwright-core';
-import { fetchWithCa } from '../../cli/ca-fetch.js';
+import { fetchWithCa } from '../../cli/connection/custom-ca-fetch.js';
 import { AccessGate } from '../../node/api/access/access-gate.js';
 import { ClientTls } from '../../node/api/http/client-tls.js';
 import { rulesOfFile } from '../../platform/access/access-rules.js';

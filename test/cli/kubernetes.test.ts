@@ -5,7 +5,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { afterAll, beforeAll, beforeEach, describe, expect, it, jest } from '@jest/globals';
 import { connect } from '@kvorum/client';
-import { findStore, selectorOf, typedFor } from '../../cli/kubernetes/store-place.js';
+import { findStore, selectorOf, typedFor } from '../../cli/connection/kubernetes/cluster-discovery.js';
 import { selectorText, workerSelector } from '../../operator/kubernetes/objects/object-names.js';
 import { keyCases, runCase } from '../client/cases.js';
 import { RunningApi } from '../integration/api/running-api.js';

@@ -4,7 +4,7 @@
  * output.
  */
 import { endingOf, exitCodes } from '../../cli/exit-codes.js';
-import { createProgram } from '../../cli/program.js';
+import { createProgram } from '../../cli/root-command.js';
 
 export type Commands = readonly (readonly string[])[];
 

@@ -317,7 +317,7 @@ describe('kvorum', () => {
     await run(['put', 'key', 'value']);
     expect((await run(['get', 'key'], { environment })).code).toBe(0);
     const loaded = loadedFiles(environment.NODE_V8_COVERAGE);
-    expect(loaded.filter((url) => url.endsWith('/cli/key-commands.js')).length).toBe(1);
+    expect(loaded.filter((url) => url.endsWith('/cli/commands/keys.js')).length).toBe(1);
     const packages = loaded.flatMap((url) => /node_modules\/((?:@[^/]+\/)?[^/]+)/.exec(url)?.[1] ?? []);
     expect(new Set(packages)).toEqual(new Set(['commander']));
     expect(loaded.filter((url) => url.includes('/launcher/'))).toEqual([]);

@@ -6,7 +6,7 @@ import { createHash } from 'node:crypto';
 import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { fetchWithCa } from '../../cli/ca-fetch.js';
+import { fetchWithCa } from '../../cli/connection/custom-ca-fetch.js';
 import { parseLogMarkName } from '../../core/backup/names.js';
 import { readClusterView } from '../../launcher/cluster-view.js';
 import { readRepositoryFile, repositoryRoot } from '../support/code-blocks.js';

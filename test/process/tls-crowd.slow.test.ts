@@ -8,7 +8,7 @@ import path from 'node:path';
 import { afterAll, beforeAll, expect, it, jest } from '@jest/globals';
 import { connect } from '../../client/index.js';
 import type { Collection } from '../../client/index.js';
-import { fetchWithCa } from '../../cli/ca-fetch.js';
+import { fetchWithCa } from '../../cli/connection/custom-ca-fetch.js';
 import { ProcessCluster, sleep } from './cluster.js';
 
 jest.setTimeout(600_000);

@@ -4,8 +4,8 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { afterAll, beforeAll, expect, it, jest } from '@jest/globals';
-import type { AgentFetch } from '../../cli/agent-fetch.js';
-import { fetchWithCa } from '../../cli/ca-fetch.js';
+import type { AgentFetch } from '../../cli/connection/http-agent-fetch.js';
+import { fetchWithCa } from '../../cli/connection/custom-ca-fetch.js';
 import { newAuthority } from '../../platform/tls/own-authority.js';
 import { eventually, ProcessCluster } from './cluster.js';
 

@@ -3,7 +3,7 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { connect } from '@kvorum/client';
-import { findStore } from '../../../cli/kubernetes/store-place.js';
+import { findStore } from '../../../cli/connection/kubernetes/cluster-discovery.js';
 import { runApplications } from '../../client/applications.js';
 import { exportedRows } from '../../client/exported-rows.js';
 import { run } from '../commands.js';

@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { connect, watch } from '@kvorum/client';
 import type { Collection } from '@kvorum/client';
-import { findStore } from '../../../cli/kubernetes/store-place.js';
+import { findStore } from '../../../cli/connection/kubernetes/cluster-discovery.js';
 import { clientCases, runCase } from '../../client/cases.js';
 import { exportedRows } from '../../client/exported-rows.js';
 import { pause, run } from '../commands.js';

@@ -1,10 +1,10 @@
 /** Connection options shared by all commands: the target cluster, credentials and timeout. */
-import { bytes, connect } from '../client/index.js';
-import type { Codec, Collection } from '../client/index.js';
-import type { AgentFetch } from './agent-fetch.js';
-import { fetchWithCa } from './ca-fetch.js';
-import { UsageError } from './exit-codes.js';
-import type { StorePlace } from './kubernetes/store-place.js';
+import { bytes, connect } from '../../client/index.js';
+import type { Codec, Collection } from '../../client/index.js';
+import type { AgentFetch } from './http-agent-fetch.js';
+import { fetchWithCa } from './custom-ca-fetch.js';
+import { UsageError } from '../exit-codes.js';
+import type { StorePlace } from './kubernetes/cluster-discovery.js';
 
 export interface StoreOptions {
   endpoint?: string;

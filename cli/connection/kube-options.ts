@@ -4,12 +4,12 @@
  */
 import { Option } from 'commander';
 import type { Command } from 'commander';
-import { KvorumError, UnavailableError } from '../client/index.js';
-import { completionQuestion } from './completion.js';
-import { UsageError } from './exit-codes.js';
-import type { PlaceOptions } from './kubernetes/store-place.js';
-import { say } from './output.js';
-import type { StoreOptions } from './store-options.js';
+import { KvorumError, UnavailableError } from '../../client/index.js';
+import { completionQuestion } from '../commands/completion.js';
+import { UsageError } from '../exit-codes.js';
+import type { PlaceOptions } from './kubernetes/cluster-discovery.js';
+import { say } from '../output.js';
+import type { StoreOptions } from './connection-options.js';
 
 interface KubeOptions extends PlaceOptions, StoreOptions {
   kube?: true;
@@ -45,7 +45,7 @@ async function find(program: Command, options: KubeOptions): Promise<void> {
   const begunAt = performance.now();
   try {
     // Imported lazily, because the Kubernetes client is large.
-    const { findStore } = await import('./kubernetes/store-place.js');
+    const { findStore } = await import('./kubernetes/cluster-discovery.js');
     const place = await findStore(options, options.timeout);
     say(place.name);
     program.setOptionValue('place', place);

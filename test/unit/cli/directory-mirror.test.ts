@@ -5,7 +5,7 @@ import path from 'node:path';
 import { afterAll, beforeAll, expect, it, jest } from '@jest/globals';
 import fc from 'fast-check';
 import { UsageError } from '../../../cli/exit-codes.js';
-import { KeptFolder } from '../../../cli/kept-folder.js';
+import { KeptFolder } from '../../../cli/directory-mirror.js';
 
 const root = mkdtempSync(path.join(tmpdir(), 'kvorum-into-'));
 beforeAll(() => void jest.spyOn(process.stderr, 'write').mockReturnValue(true));

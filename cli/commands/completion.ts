@@ -1,7 +1,7 @@
 /** Generates shell completions from the CLI's command and option definitions. */
 import type { Command } from 'commander';
-import { flagNames } from '../platform/configuration/setting-name.js';
-import { UsageError } from './exit-codes.js';
+import { flagNames } from '../../platform/configuration/setting-name.js';
+import { UsageError } from '../exit-codes.js';
 
 export const shells = ['bash', 'zsh'] as const;
 /** Hidden command that receives kubectl's completion requests. */
@@ -22,8 +22,8 @@ const notForKubectl = new Set(['start', 'restore', 'completion', '--kube', '--en
  */
 export async function completionScript(program: Command, shell: string): Promise<string> {
   // Imported lazily, because these modules have many dependencies.
-  const { launcherSettings } = await import('../launcher/config.js');
-  const { restoreSettings } = await import('../launcher/restore-settings.js');
+  const { launcherSettings } = await import('../../launcher/config.js');
+  const { restoreSettings } = await import('../../launcher/restore-settings.js');
   const optionsOf = (settings: object) => Object.keys(settings).flatMap((key) => flagNames(key).slice(0, 1));
   const launched = { start: optionsOf(launcherSettings), restore: optionsOf(restoreSettings) };
   const { commands, first } = choicesOf(program, launched);

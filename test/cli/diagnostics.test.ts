@@ -1,6 +1,6 @@
 import { describe, expect, it } from '@jest/globals';
-import { explainFindings, isUsable, isWritable, statusFindings } from '../../cli/findings.js';
-import type { ExplainView, StatusView } from '../../cli/findings.js';
+import { explainFindings, isUsable, isWritable, statusFindings } from '../../cli/diagnostics.js';
+import type { ExplainView, StatusView } from '../../cli/diagnostics.js';
 
 const whole = { total: 8, underReplicated: 0, withoutQuorum: 0, fewCopies: 0 };
 

@@ -1,13 +1,13 @@
 /** The commands `export`, `import` and `verify`. The client library implements the file format. */
-import { exportKeys, importKeys, InvalidRequestError, verifyExport } from '../client/index.js';
-import type { Difference, ImportResult } from '../client/index.js';
-import type { Ending } from './exit-codes.js';
-import { readInput, Spool } from './input-file.js';
-import { say, writeData, writeJson } from './output.js';
-import { longPatience } from './patience.js';
-import { storeOf } from './store-options.js';
-import type { StoreOptions } from './store-options.js';
-import { argumentText } from './value-source.js';
+import { exportKeys, importKeys, InvalidRequestError, verifyExport } from '../../client/index.js';
+import type { Difference, ImportResult } from '../../client/index.js';
+import type { Ending } from '../exit-codes.js';
+import { readInput, Spool } from '../input-file.js';
+import { say, writeData, writeJson } from '../output.js';
+import { longPatience } from '../connection/bulk-timeout.js';
+import { storeOf } from '../connection/connection-options.js';
+import type { StoreOptions } from '../connection/connection-options.js';
+import { argumentText } from '../value-input.js';
 
 export interface ExportCommandOptions extends StoreOptions {
   omitExpiring?: true;

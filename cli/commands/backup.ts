@@ -2,17 +2,17 @@
 import { existsSync, statSync } from 'node:fs';
 import path from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
-import { AccessError, InvalidRequestError, UnavailableError } from '../client/index.js';
-import { proveFolder } from '../platform/access/folder-proof.js';
-import { identityProblem, passIdentityOn } from '../platform/configuration/backup-identity-setting.js';
-import { runCommand } from './child-command.js';
-import { findController, isLoopback } from './controller-place.js';
-import type { ControllerOptions } from './controller-place.js';
-import { UsageError } from './exit-codes.js';
-import type { Ending } from './exit-codes.js';
-import { say, writeData, writeJson } from './output.js';
-import { endpointsOf, tokenOf } from './store-options.js';
-import type { StoreOptions } from './store-options.js';
+import { AccessError, InvalidRequestError, UnavailableError } from '../../client/index.js';
+import { proveFolder } from '../../platform/access/folder-proof.js';
+import { identityProblem, passIdentityOn } from '../../platform/configuration/backup-identity-setting.js';
+import { runCommand } from '../subprocess.js';
+import { findController, isLoopback } from '../connection/controller-discovery.js';
+import type { ControllerOptions } from '../connection/controller-discovery.js';
+import { UsageError } from '../exit-codes.js';
+import type { Ending } from '../exit-codes.js';
+import { say, writeData, writeJson } from '../output.js';
+import { endpointsOf, tokenOf } from '../connection/connection-options.js';
+import type { StoreOptions } from '../connection/connection-options.js';
 
 export interface BackupCommandOptions extends ControllerOptions {
   to?: string;
@@ -36,8 +36,8 @@ const askMs = 5_000;
  * How long to keep polling an unresponsive controller. It still tracks the backup unless it has restarted.
  */
 const silenceMs = 30_000;
-const program = path.resolve(import.meta.dirname, '../node/backup/verify-program.js');
-const testProgram = path.resolve(import.meta.dirname, '../launcher/test-restore.js');
+const program = path.resolve(import.meta.dirname, '../../../node/backup/verify-program.js');
+const testProgram = path.resolve(import.meta.dirname, '../../../launcher/test-restore.js');
 
 export async function backup(options: BackupCommandOptions): Promise<Ending> {
   if (options.place !== undefined)

@@ -2,9 +2,9 @@
  * Timeout policy for long-running commands. The initial connectivity and authentication check uses
  * `--timeout`. Later requests tolerate longer outages, because aborting would waste the work already done.
  */
-import { whoami } from '../client/index.js';
-import { storeOf } from './store-options.js';
-import type { StoreOptions } from './store-options.js';
+import { whoami } from '../../client/index.js';
+import { storeOf } from './connection-options.js';
+import type { StoreOptions } from './connection-options.js';
 
 const patienceMs = 50_000;
 

@@ -10,7 +10,7 @@ import type { AddressInfo } from 'node:net';
 import { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import { BrowserGuard, visitOf } from '../platform/http/browser-guard.js';
-import type { AgentFetch } from './agent-fetch.js';
+import type { AgentFetch } from './connection/http-agent-fetch.js';
 
 export interface PageProxyOptions {
   workers: readonly string[];

@@ -6,21 +6,21 @@ import { existsSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
-import { importKeys, KvorumError, UnknownOutcomeError } from '../client/index.js';
-import type { Collection, ImportResult } from '../client/index.js';
-import { identityProblem, passIdentityOn } from '../platform/configuration/backup-identity-setting.js';
-import { KeyReader, KeyReaderFailure } from '../platform/restore/key-reader.js';
-import type { KeyPart, ReturnedRow } from '../platform/restore/key-reader.js';
-import { restoredTexts } from '../platform/restore/restored-text.js';
-import { runningClusterId, usualPlace } from './backup-command.js';
-import { findController, isLoopback } from './controller-place.js';
-import { UsageError } from './exit-codes.js';
-import type { Ending } from './exit-codes.js';
-import { say, writeJson } from './output.js';
-import { longPatience } from './patience.js';
-import { storeOf } from './store-options.js';
-import type { StoreOptions } from './store-options.js';
-import { argumentText } from './value-source.js';
+import { importKeys, KvorumError, UnknownOutcomeError } from '../../client/index.js';
+import type { Collection, ImportResult } from '../../client/index.js';
+import { identityProblem, passIdentityOn } from '../../platform/configuration/backup-identity-setting.js';
+import { KeyReader, KeyReaderFailure } from '../../platform/restore/key-reader.js';
+import type { KeyPart, ReturnedRow } from '../../platform/restore/key-reader.js';
+import { restoredTexts } from '../../platform/restore/restored-text.js';
+import { runningClusterId, usualPlace } from './backup.js';
+import { findController, isLoopback } from '../connection/controller-discovery.js';
+import { UsageError } from '../exit-codes.js';
+import type { Ending } from '../exit-codes.js';
+import { say, writeJson } from '../output.js';
+import { longPatience } from '../connection/bulk-timeout.js';
+import { storeOf } from '../connection/connection-options.js';
+import type { StoreOptions } from '../connection/connection-options.js';
+import { argumentText } from '../value-input.js';
 
 export interface RestoreKeysOptions extends StoreOptions {
   from?: string;
@@ -35,7 +35,7 @@ export interface RestoreKeysOptions extends StoreOptions {
 
 type Imported = Omit<ImportResult, 'rows' | 'expired' | 'conflicts'>;
 
-const program = path.resolve(import.meta.dirname, '../node/restore/key-reader.js');
+const program = path.resolve(import.meta.dirname, '../../../node/restore/key-reader.js');
 const namedMax = 3;
 
 export async function restoreKeys(prefix: string | undefined, options: RestoreKeysOptions): Promise<Ending> {

@@ -1,15 +1,15 @@
 /** The `ls`, `incr` and `txn` commands. */
 import { isUtf8 } from 'node:buffer';
 import { buffer } from 'node:stream/consumers';
-import { ask, storeOf as partsOf } from '../client/json-call.js';
-import { increment, listKeys } from '../client/index.js';
-import { UsageError } from './exit-codes.js';
-import type { Ending } from './exit-codes.js';
-import { readInput } from './input-file.js';
-import { patiently, writeData, writeJson } from './output.js';
-import { storeOf } from './store-options.js';
-import type { StoreOptions } from './store-options.js';
-import { argumentText } from './value-source.js';
+import { ask, storeOf as partsOf } from '../../client/json-call.js';
+import { increment, listKeys } from '../../client/index.js';
+import { UsageError } from '../exit-codes.js';
+import type { Ending } from '../exit-codes.js';
+import { readInput } from '../input-file.js';
+import { patiently, writeData, writeJson } from '../output.js';
+import { storeOf } from '../connection/connection-options.js';
+import type { StoreOptions } from '../connection/connection-options.js';
+import { argumentText } from '../value-input.js';
 
 export interface LsOptions extends StoreOptions {
   recursive?: true;

@@ -1,10 +1,10 @@
 /** The `lock` command: runs a command while holding a distributed lock. */
 import { hostname } from 'node:os';
-import { withLock } from '../client/index.js';
-import { runCommand } from './child-command.js';
-import { storeOf } from './store-options.js';
-import type { StoreOptions } from './store-options.js';
-import { argumentText } from './value-source.js';
+import { withLock } from '../../client/index.js';
+import { runCommand } from '../subprocess.js';
+import { storeOf } from '../connection/connection-options.js';
+import type { StoreOptions } from '../connection/connection-options.js';
+import { argumentText } from '../value-input.js';
 
 export interface LockOptions extends StoreOptions {
   /** TTL of the lock, in milliseconds. */

@@ -1,9 +1,9 @@
 /** The `status` and `explain` commands, which report problems and suggest a next step for each. */
-import { KvorumError, UnavailableError } from '../client/index.js';
-import type { AgentFetch } from './agent-fetch.js';
-import { usualController } from './controller-place.js';
-import type { ControllerOptions } from './controller-place.js';
-import type { Ending } from './exit-codes.js';
+import { KvorumError, UnavailableError } from '../../client/index.js';
+import type { AgentFetch } from '../connection/http-agent-fetch.js';
+import { usualController } from '../connection/controller-discovery.js';
+import type { ControllerOptions } from '../connection/controller-discovery.js';
+import type { Ending } from '../exit-codes.js';
 import {
   backupFindings,
   controllerAway,
@@ -11,14 +11,14 @@ import {
   isUsable,
   isWritable,
   statusFindings,
-} from './findings.js';
-import type { ExplainView, Finding, RestartsView, StatusView } from './findings.js';
-import type { StorePlace } from './kubernetes/store-place.js';
-import { tableOf, writeData, writeJson } from './output.js';
-import { endpointsOf, fetchOf, isUsualStore, urlOf } from './store-options.js';
-import type { StoreOptions } from './store-options.js';
-import { argumentText } from './value-source.js';
-import { readControllerView, readView } from './view.js';
+} from '../diagnostics.js';
+import type { ExplainView, Finding, RestartsView, StatusView } from '../diagnostics.js';
+import type { StorePlace } from '../connection/kubernetes/cluster-discovery.js';
+import { tableOf, writeData, writeJson } from '../output.js';
+import { endpointsOf, fetchOf, isUsualStore, urlOf } from '../connection/connection-options.js';
+import type { StoreOptions } from '../connection/connection-options.js';
+import { argumentText } from '../value-input.js';
+import { readControllerView, readView } from '../connection/status-client.js';
 
 const statusPath = '/v1/status';
 

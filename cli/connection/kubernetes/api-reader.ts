@@ -1,7 +1,7 @@
 /** Reads objects from the Kubernetes API with the user's kubeconfig credentials. */
 import { IsomorphicFetchHttpLibrary, KubeConfig, RequestContext } from '@kubernetes/client-node';
-import { AccessError, UnavailableError } from '../../client/index.js';
-import { UsageError } from '../exit-codes.js';
+import { AccessError, UnavailableError } from '../../../client/index.js';
+import { UsageError } from '../../exit-codes.js';
 
 /** Server URL that the Kubernetes client falls back to when it finds no configuration. */
 const libraryGuess = 'http://localhost:8080';

@@ -1,12 +1,12 @@
 /**
  * The `token new` and `whoami` commands: generate a token, and show the caller's identity and permissions.
  */
-import { whoami } from '../client/index.js';
-import { hashOfToken, newToken } from '../platform/access/static-token.js';
-import type { Ending } from './exit-codes.js';
-import { writeData, writeJson } from './output.js';
-import { storeOf } from './store-options.js';
-import type { StoreOptions } from './store-options.js';
+import { whoami } from '../../client/index.js';
+import { hashOfToken, newToken } from '../../platform/access/static-token.js';
+import type { Ending } from '../exit-codes.js';
+import { writeData, writeJson } from '../output.js';
+import { storeOf } from '../connection/connection-options.js';
+import type { StoreOptions } from '../connection/connection-options.js';
 
 /** Prints a new token, followed by its hash for the `--access` file. Does not contact a cluster. */
 export async function makeToken({ output }: StoreOptions): Promise<Ending> {

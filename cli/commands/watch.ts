@@ -1,14 +1,14 @@
 /** The `watch` command: prints committed changes, syncs them to a directory, or runs a command for each. */
-import { watch as changesOf } from '../client/index.js';
-import type { Change } from '../client/index.js';
-import { runCommand } from './child-command.js';
-import type { Ending } from './exit-codes.js';
-import { KeptFolder } from './kept-folder.js';
-import { jsonOf } from './key-commands.js';
-import { say, writeData, writeJson } from './output.js';
-import { storeOf } from './store-options.js';
-import type { StoreOptions } from './store-options.js';
-import { argumentText } from './value-source.js';
+import { watch as changesOf } from '../../client/index.js';
+import type { Change } from '../../client/index.js';
+import { runCommand } from '../subprocess.js';
+import type { Ending } from '../exit-codes.js';
+import { KeptFolder } from '../directory-mirror.js';
+import { jsonOf } from './keys.js';
+import { say, writeData, writeJson } from '../output.js';
+import { storeOf } from '../connection/connection-options.js';
+import type { StoreOptions } from '../connection/connection-options.js';
+import { argumentText } from '../value-input.js';
 
 export interface WatchCommandOptions extends StoreOptions {
   into?: string;

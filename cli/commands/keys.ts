@@ -1,12 +1,12 @@
 /** The `get`, `put` and `rm` commands. They use the client library, which retries during a failover. */
-import { deleteKeys } from '../client/index.js';
-import type { Entry } from '../client/index.js';
-import { UsageError } from './exit-codes.js';
-import type { Ending } from './exit-codes.js';
-import { patiently, say, writeData, writeJson } from './output.js';
-import { storeOf } from './store-options.js';
-import type { StoreOptions } from './store-options.js';
-import { argumentText, readValue } from './value-source.js';
+import { deleteKeys } from '../../client/index.js';
+import type { Entry } from '../../client/index.js';
+import { UsageError } from '../exit-codes.js';
+import type { Ending } from '../exit-codes.js';
+import { patiently, say, writeData, writeJson } from '../output.js';
+import { storeOf } from '../connection/connection-options.js';
+import type { StoreOptions } from '../connection/connection-options.js';
+import { argumentText, readValue } from '../value-input.js';
 
 export interface PutCommandOptions extends StoreOptions {
   ifAbsent?: boolean;

@@ -5,9 +5,9 @@
 import { Agent, request } from 'node:http';
 import type { ClientRequestArgs } from 'node:http';
 import type { Duplex } from 'node:stream';
-import { fetchThrough } from '../agent-fetch.js';
-import type { AgentFetch } from '../agent-fetch.js';
-import { PodConnectionError } from './pod-stream.js';
+import { fetchThrough } from '../http-agent-fetch.js';
+import type { AgentFetch } from '../http-agent-fetch.js';
+import { PodConnectionError } from './port-forward.js';
 
 export type ConnectToPod = (pod: string, port: number) => Promise<Duplex>;
 

@@ -1,8 +1,8 @@
 /** Reads status endpoints of workers or the controller. Unlike key requests, each URL is tried only once. */
-import { AccessError, InvalidRequestError, UnavailableError, UnsupportedError } from '../client/index.js';
-import type { KvorumError } from '../client/index.js';
-import type { AgentFetch } from './agent-fetch.js';
-import { tokenOf } from './store-options.js';
+import { AccessError, InvalidRequestError, UnavailableError, UnsupportedError } from '../../client/index.js';
+import type { KvorumError } from '../../client/index.js';
+import type { AgentFetch } from './http-agent-fetch.js';
+import { tokenOf } from './connection-options.js';
 
 export interface Seen<View> {
   url: string;

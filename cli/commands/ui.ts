@@ -2,15 +2,15 @@
  * The `ui` command: serves the status page and the data browser at one local URL, and opens it in a browser.
  */
 import { spawn } from 'node:child_process';
-import { AccessError } from '../client/index.js';
-import { findController } from './controller-place.js';
-import type { ControllerOptions } from './controller-place.js';
-import { UsageError } from './exit-codes.js';
-import type { Ending } from './exit-codes.js';
-import { say, writeData, writeJson } from './output.js';
-import { PageProxy } from './page-proxy.js';
-import { endpointsOf, fetchOf, tokenOf } from './store-options.js';
-import { ownFetch, readView } from './view.js';
+import { AccessError } from '../../client/index.js';
+import { findController } from '../connection/controller-discovery.js';
+import type { ControllerOptions } from '../connection/controller-discovery.js';
+import { UsageError } from '../exit-codes.js';
+import type { Ending } from '../exit-codes.js';
+import { say, writeData, writeJson } from '../output.js';
+import { PageProxy } from '../ui-proxy.js';
+import { endpointsOf, fetchOf, tokenOf } from '../connection/connection-options.js';
+import { ownFetch, readView } from '../connection/status-client.js';
 
 export interface UiOptions extends ControllerOptions {
   port?: number;

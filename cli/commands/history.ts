@@ -1,14 +1,14 @@
 /** The `history` and `undo` commands. */
-import { history as versionsOf, KvorumError, undo as takeBack } from '../client/index.js';
-import type { Undone } from '../client/index.js';
-import { archivedVersions, isOlder, putBack } from './archived-versions.js';
-import type { ArchiveOptions } from './archived-versions.js';
-import { UsageError } from './exit-codes.js';
-import type { Ending } from './exit-codes.js';
-import { writing } from './key-commands.js';
-import { say, writeData, writeJson } from './output.js';
-import { storeOf } from './store-options.js';
-import { argumentText } from './value-source.js';
+import { history as versionsOf, KvorumError, undo as takeBack } from '../../client/index.js';
+import type { Undone } from '../../client/index.js';
+import { archivedVersions, isOlder, putBack } from '../archived-versions.js';
+import type { ArchiveOptions } from '../archived-versions.js';
+import { UsageError } from '../exit-codes.js';
+import type { Ending } from '../exit-codes.js';
+import { writing } from './keys.js';
+import { say, writeData, writeJson } from '../output.js';
+import { storeOf } from '../connection/connection-options.js';
+import { argumentText } from '../value-input.js';
 
 export interface HistoryCommandOptions extends ArchiveOptions {
   /** Backup target whose log archive supplies versions that the cluster has compacted. */

@@ -5,9 +5,9 @@ import { readFileSync } from 'node:fs';
 import { request as requestPlain } from 'node:http';
 import { Agent, request } from 'node:https';
 import { createSecureContext } from 'node:tls';
-import { fetchThrough } from './agent-fetch.js';
-import type { AgentFetch } from './agent-fetch.js';
-import { UsageError } from './exit-codes.js';
+import { fetchThrough } from './http-agent-fetch.js';
+import type { AgentFetch } from './http-agent-fetch.js';
+import { UsageError } from '../exit-codes.js';
 
 export function fetchWithCa(file: string): AgentFetch {
   const agent = new Agent({ keepAlive: true, ca: readCa(file) });

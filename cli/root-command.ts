@@ -2,13 +2,13 @@
 import { readFileSync } from 'node:fs';
 import { Argument, Command, InvalidArgumentError, Option } from 'commander';
 import { parseDurationMs, parseInteger, SettingError } from '../platform/configuration/setting.js';
-import { completionQuestion, completionScript, kubectlCompletion, shells } from './completion.js';
-import type { ControllerOptions } from './controller-place.js';
+import { completionQuestion, completionScript, kubectlCompletion, shells } from './commands/completion.js';
+import type { ControllerOptions } from './connection/controller-discovery.js';
 import { exitCodes, UsageError } from './exit-codes.js';
 import type { Ending } from './exit-codes.js';
-import { get, put, rm } from './key-commands.js';
-import type { GetCommandOptions, PutCommandOptions, RmCommandOptions } from './key-commands.js';
-import { addKubeOptions } from './kube-options.js';
+import { get, put, rm } from './commands/keys.js';
+import type { GetCommandOptions, PutCommandOptions, RmCommandOptions } from './commands/keys.js';
+import { addKubeOptions } from './connection/kube-options.js';
 import {
   addBackupCommands,
   addHistoryCommands,
@@ -17,12 +17,12 @@ import {
   addWaitingCommands,
 } from './more-commands.js';
 import { writeData } from './output.js';
-import { addQueueCommands } from './queue-commands.js';
-import type { StoreOptions } from './store-options.js';
-import { makeToken, whoAmI } from './token-command.js';
-import { ui } from './ui-command.js';
-import type { UiOptions } from './ui-command.js';
-import { explain, status } from './view-commands.js';
+import { addQueueCommands } from './commands/queue.js';
+import type { StoreOptions } from './connection/connection-options.js';
+import { makeToken, whoAmI } from './commands/auth.js';
+import { ui } from './commands/ui.js';
+import type { UiOptions } from './commands/ui.js';
+import { explain, status } from './commands/status.js';
 
 /**
  * Runs a command to completion. `isWrite` states whether an unexpected failure may have changed data. A

@@ -2,12 +2,12 @@
  * Discovers a `KvorumCluster` and its worker pods. If a namespace has several clusters, the user must select
  * one.
  */
-import { UnavailableError } from '../../client/index.js';
-import type { AgentFetch } from '../agent-fetch.js';
-import { UsageError } from '../exit-codes.js';
+import { UnavailableError } from '../../../client/index.js';
+import type { AgentFetch } from '../http-agent-fetch.js';
+import { UsageError } from '../../exit-codes.js';
 import { readKubeConfig, readList } from './api-reader.js';
 import { podFetch } from './pod-fetch.js';
-import { connectToPod } from './pod-stream.js';
+import { connectToPod } from './port-forward.js';
 
 /**
  * Cluster selection. Defaults come from the kubeconfig, and `cluster` defaults to the namespace's only one.

@@ -3,11 +3,11 @@
  * worker reports an address on its own host, which may belong to a different cluster here, so the controller
  * must list that worker to be accepted.
  */
-import type { AgentFetch } from './agent-fetch.js';
-import type { StatusView } from './findings.js';
-import { endpointsOf, fetchOf, isUsualStore, urlOf } from './store-options.js';
-import type { StoreOptions } from './store-options.js';
-import { ownFetch, readControllerView } from './view.js';
+import type { AgentFetch } from './http-agent-fetch.js';
+import type { StatusView } from '../diagnostics.js';
+import { endpointsOf, fetchOf, isUsualStore, urlOf } from './connection-options.js';
+import type { StoreOptions } from './connection-options.js';
+import { ownFetch, readControllerView } from './status-client.js';
 
 export interface ControllerOptions extends StoreOptions {
   controller?: string;

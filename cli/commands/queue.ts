@@ -1,16 +1,16 @@
 /** The queue commands: `append`, `work`, `dead-letters` and `redrive`. */
 import { InvalidArgumentError, Option } from 'commander';
 import type { Command } from 'commander';
-import * as client from '../client/index.js';
-import { runCommand } from './child-command.js';
-import { UsageError } from './exit-codes.js';
-import type { Ending } from './exit-codes.js';
-import { checkType, jsonOf, writing } from './key-commands.js';
-import { say, writeData, writeJson } from './output.js';
-import type { Run } from './program.js';
-import { storeOf } from './store-options.js';
-import type { StoreOptions } from './store-options.js';
-import { argumentText, readValue } from './value-source.js';
+import * as client from '../../client/index.js';
+import { runCommand } from '../subprocess.js';
+import { UsageError } from '../exit-codes.js';
+import type { Ending } from '../exit-codes.js';
+import { checkType, jsonOf, writing } from './keys.js';
+import { say, writeData, writeJson } from '../output.js';
+import type { Run } from '../root-command.js';
+import { storeOf } from '../connection/connection-options.js';
+import type { StoreOptions } from '../connection/connection-options.js';
+import { argumentText, readValue } from '../value-input.js';
 
 interface AppendOptions extends StoreOptions {
   type?: string;

@@ -1,11 +1,11 @@
 /** The `backup-key` command: generates an age key pair, as an alternative to `age-keygen`. */
-import type { Ending } from './exit-codes.js';
-import { say, writeData, writeJson } from './output.js';
-import type { StoreOptions } from './store-options.js';
+import type { Ending } from '../exit-codes.js';
+import { say, writeData, writeJson } from '../output.js';
+import type { StoreOptions } from '../connection/connection-options.js';
 
 /** Prints a new key pair in the file format of `age-keygen`. Does not contact a cluster. */
 export async function makeBackupKey({ output }: StoreOptions): Promise<Ending> {
-  const { newPair } = await import('../platform/age.js');
+  const { newPair } = await import('../../platform/age.js');
   const pair = await newPair();
   if (output === 'json') {
     await writeJson(pair);
