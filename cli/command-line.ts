@@ -18,7 +18,7 @@ export async function runCommandLine(): Promise<never> {
     try {
       end(await work());
     } catch (error) {
-      const isSilent = error instanceof KvorumError && error.code === 'no-answer';
+      const isSilent = error instanceof KvorumError && error.code === 'no-response';
       fail(error, isWrite, isSilent && isUsualStore(program.opts()) ? hint : '');
     }
   });

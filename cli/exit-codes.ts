@@ -44,9 +44,9 @@ export function endingOf(error: unknown, isWrite: boolean): Ending {
   if (!(error instanceof KvorumError)) return isWrite ? 'unknown' : 'notApplied';
   if (error.applied === 'unknown') return isWrite ? 'unknown' : 'notApplied';
   if (error instanceof LockLostError) return 'unknown';
-  if (noes.some((kind) => error instanceof kind) || error.code === 'history-gone') return 'no';
+  if (noes.some((kind) => error instanceof kind) || error.code === 'history-compacted') return 'no';
   if (error instanceof AccessError) return 'notAllowed';
   // A proxy with no cluster behind it also responds, often with 404.
-  if (error instanceof UnavailableError || error.code === 'not-a-store') return 'notApplied';
+  if (error instanceof UnavailableError || error.code === 'unexpected-response') return 'notApplied';
   return 'usage';
 }

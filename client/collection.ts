@@ -32,7 +32,7 @@ export interface GetOptions extends CallOptions {
   consistency?: 'linearizable' | 'eventual' | undefined;
   /** Allows any replica to respond that has reached at least this version. */
   atLeast?: string | undefined;
-  /** Reads this earlier version. Throws an error with the code `history-gone` if it has been compacted. */
+  /** Reads this earlier version. Throws an error with the code `history-compacted` if it has been compacted. */
   version?: string | undefined;
 }
 

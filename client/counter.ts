@@ -27,7 +27,7 @@ export interface IncrementOptions extends CallOptions {
  * @returns The new value.
  * @throws {@link OutOfBoundsError} if the result would be below `min` or above `max`. The counter is
  *   unchanged.
- * @throws {@link InvalidRequestError} with the code `not-a-number` if the stored value is not an integer.
+ * @throws {@link InvalidRequestError} with the code `not-an-integer` if the stored value is not an integer.
  * @throws {@link UnknownOutcomeError} if the increment may or may not have been applied.
  * @example
  * const hits = await increment(kv, 'hits');

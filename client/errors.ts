@@ -8,7 +8,7 @@ export type Applied = 'nothing' | 'unknown';
 
 /** Constructor options of {@link KvorumError}. */
 export interface ErrorFacts {
-  /** Error code from the server, such as `no-quorum`, or from the client, such as `no-answer`. */
+  /** Error code from the server, such as `no-quorum`, or from the client, such as `no-response`. */
   code: string;
   applied: Applied;
   /** ID of the request in the responding worker's log. */
@@ -20,7 +20,7 @@ export interface ErrorFacts {
 /** Base class of all errors thrown by the client. An aborted call throws its signal's reason instead. */
 export class KvorumError extends Error {
   override name = 'KvorumError';
-  /** Machine-readable error code from the server, such as `no-quorum`, or the client, such as `no-answer`. */
+  /** Machine-readable error code from the server, such as `no-quorum`, or the client, such as `no-response`. */
   readonly code: string;
   /** Whether a write may have taken effect despite the error. */
   readonly applied: Applied;

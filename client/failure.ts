@@ -26,7 +26,7 @@ export function failureOf(
 ): KvorumError {
   const isAnswer = outcome.type === 'answer';
   const isUnsendable = outcome.type === 'unsendable';
-  const code = isAnswer ? outcome.code : isUnsendable ? 'malformed-request' : 'no-answer';
+  const code = isAnswer ? outcome.code : isUnsendable ? 'malformed-request' : 'no-response';
   const { text, cause } = isAnswer
     ? { text: `${outcome.detail} (${outcome.status} ${code})`, cause: undefined }
     : { text: failures[outcome.type], cause: outcome.cause };

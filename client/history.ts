@@ -78,7 +78,7 @@ export async function* history(
  * @param options - The version to restore (`to`), a condition, and a new `ttl` in seconds or owner.
  * @returns The key's new version and the version that was restored.
  * @throws {@link ConflictError} if the key is modified concurrently or does not match `ifMatch`.
- * @throws {@link InvalidRequestError} with the code `history-gone` if the earlier version is not available,
+ * @throws {@link InvalidRequestError} with the code `history-compacted` if the earlier version is not available,
  *   or `expiry-required` if `ttl` or `with` is required.
  * @example
  * await undo(kv, 'greeting');
@@ -171,5 +171,5 @@ async function* rowsOf(
 
 function gone(key: string): InvalidRequestError {
   const message = `The store does not remember what ${JSON.stringify(key)} had before`;
-  return new InvalidRequestError(message, { code: 'history-gone', applied: 'nothing' });
+  return new InvalidRequestError(message, { code: 'history-compacted', applied: 'nothing' });
 }

@@ -212,8 +212,8 @@ class ImportRun {
       ? 'too many rows precede their owner; import the file again to store them'
       : `the owner of ${JSON.stringify(first.row.key)} does not exist or cannot own it`;
     const message = `Line ${first.number}: ${reason}. ${count} dependent rows were not stored; ${rows} other rows were.`;
-    if (rows === 0) throw new InvalidRequestError(message, { code: 'import-refused', applied: 'nothing' });
-    throw new UnknownOutcomeError(message, { code: 'import-refused', applied: 'unknown' });
+    if (rows === 0) throw new InvalidRequestError(message, { code: 'invalid-import', applied: 'nothing' });
+    throw new UnknownOutcomeError(message, { code: 'invalid-import', applied: 'unknown' });
   }
 
   /** Adds to an error which rows were stored. */

@@ -41,7 +41,7 @@ export interface Identity {
  * @param options - An earlier `version` to read, abort signal and timeout.
  * @returns The entry, or undefined if the key does not exist.
  * @throws {@link InvalidValueError} if the codec cannot decode the value.
- * @throws {@link InvalidRequestError} with the code `history-gone` if `version` has been compacted.
+ * @throws {@link InvalidRequestError} with the code `history-compacted` if `version` has been compacted.
  * @example
  * console.log((await inspect(kv, 'session/9'))?.expiresIn);
  */

@@ -47,7 +47,7 @@ export function numberIn(row: MemoryRow | undefined, { by, min, max }: Addition)
   const text = row === undefined ? '0' : new TextDecoder().decode(row.value);
   const number = /^-?\d{1,16}(?:\r?\n)?$/.test(text) ? Number(text) + by : NaN;
   if (!Number.isSafeInteger(number)) {
-    return problem(409, 'not-a-number', 'The value is no whole number.');
+    return problem(409, 'not-an-integer', 'The value is no whole number.');
   }
   if (number < (min ?? -Infinity) || number > (max ?? Infinity)) {
     return problem(409, 'out-of-bounds', 'The number would leave its bounds.');

@@ -45,7 +45,7 @@ export async function importRows(
     for await (const line of readExport([body], true)) lines.push(line);
   } catch (error) {
     if (!(error instanceof KvorumError)) throw error;
-    return problem(400, 'import-refused', error.message);
+    return problem(400, 'invalid-import', error.message);
   }
   const fault = lines.map(({ row }) => keyProblem(row.key)).find((found) => found !== undefined);
   if (fault !== undefined) return fault;

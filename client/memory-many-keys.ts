@@ -131,7 +131,7 @@ function transact(table: MemoryTable, _parameters: URLSearchParams, { body = '' 
   if (fault !== undefined) return fault;
   const tags = new Set(keys.map((key) => /\{([^}]+)\}/.exec(key)?.[1]));
   if (new Set(keys).size > 1 && (tags.size > 1 || tags.has(undefined))) {
-    return problem(409, 'different-tags', 'All keys need the same {tag}.');
+    return problem(409, 'hash-tag-mismatch', 'All keys need the same {tag}.');
   }
   if (!operations.every(({ delay = 0 }) => isValidDelay(delay)))
     return problem(400, 'malformed-body', 'Invalid delay.');
@@ -186,7 +186,8 @@ async function waitForChanges(
     change.key === key || (prefix !== null && change.key.startsWith(prefix));
   for (;;) {
     const changes = table.since(since)?.filter(isWatched);
-    if (changes === undefined) return problem(410, 'history-gone', 'The history does not reach back so far.');
+    if (changes === undefined)
+      return problem(410, 'history-compacted', 'The history does not reach back so far.');
     const leftMs = giveUpAt - performance.now();
     if (changes.length > 0 || leftMs <= 0 || signal.aborted) {
       return answerOf({ changes: changes.map(told), cursor: String(table.position) });

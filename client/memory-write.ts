@@ -30,7 +30,11 @@ export function expiryProblem(write: MemoryWrite, code: string): MemoryAnswer | 
   if (owner === key) return problem(400, code, 'with must name another key.');
   if (owner !== undefined && (tagOf(key) === undefined || tagOf(owner) !== tagOf(key))) {
     const isQuery = code === 'malformed-query';
-    return problem(isQuery ? 409 : 400, isQuery ? 'different-tags' : code, 'Both keys need the same {tag}.');
+    return problem(
+      isQuery ? 409 : 400,
+      isQuery ? 'hash-tag-mismatch' : code,
+      'Both keys need the same {tag}.',
+    );
   }
   if (ttl === 'keep' && op === 'put') {
     return ifAbsent === true ? problem(400, code, 'ttl=keep requires an existing key.') : undefined;

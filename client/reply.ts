@@ -1,6 +1,6 @@
 /**
  * Parses HTTP responses. A response without a Kvorum version header or error code, such as one from a proxy,
- * gets the code `not-a-store`.
+ * gets the code `unexpected-response`.
  */
 import type { Applied } from './errors.js';
 import type { FetchReply } from './fetch.js';
@@ -8,7 +8,7 @@ import type { FetchReply } from './fetch.js';
 export interface Reply {
   type: 'answer';
   status: number;
-  /** `done` for success, the server's error code, or `not-a-store`. */
+  /** `done` for success, the server's error code, or `unexpected-response`. */
   code: string;
   applied: Applied;
   retryAfterMs: number;
@@ -42,7 +42,7 @@ export function replyOf({ status, headers }: FetchReply, body: Uint8Array): Repl
     ...(expiresIn === null ? {} : { expiresIn: Number(expiresIn) }),
     type: 'answer',
     status,
-    code: problem?.code ?? (succeeded && version !== undefined ? 'done' : 'not-a-store'),
+    code: problem?.code ?? (succeeded && version !== undefined ? 'done' : 'unexpected-response'),
     applied: problem?.applied ?? (status >= 300 && status < 500 ? 'nothing' : 'unknown'),
     retryAfterMs: 1_000 * (Number(headers.get('retry-after')) || 0),
     waitedMs: 1_000 * (Number(headers.get('kvorum-waited')) || 0),

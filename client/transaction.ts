@@ -109,7 +109,7 @@ const conflictPauseMs = 20;
  * @returns The result of the run of `work` that committed.
  * @throws {@link ConflictError} if conflicts persist until the timeout, or a write's own condition is not
  *   met.
- * @throws {@link InvalidRequestError} with the code `different-tags` if the keys do not share a tag.
+ * @throws {@link InvalidRequestError} with the code `hash-tag-mismatch` if the keys do not share a tag.
  * @throws {@link UnknownOutcomeError} if the transaction may or may not have committed.
  * @throws Any error that `work` throws, provided that its reads were consistent. Otherwise `work` runs again.
  * @example

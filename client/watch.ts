@@ -90,7 +90,7 @@ const defaultTimeoutMs = 60_000;
  * @param options - Prefix, `initial` state, abort signal, and the tolerated outage in milliseconds (default
  *   60,000).
  * @returns An endless async iterator over the changes.
- * @throws {@link KvorumError} with the code `history-gone` if changes were compacted before they were read.
+ * @throws {@link KvorumError} with the code `history-compacted` if changes were compacted before they were read.
  *   With `initial`, a `reset` event is delivered instead.
  * @throws {@link UnavailableError} if the cluster is unreachable for `timeoutMs`.
  * @example
@@ -127,7 +127,7 @@ export function watch<Value>(
           yield await decodedChange(store, row);
         }
       } catch (error) {
-        if (!initial || !(error instanceof KvorumError) || error.code !== 'history-gone') throw error;
+        if (!initial || !(error instanceof KvorumError) || error.code !== 'history-compacted') throw error;
       }
       yield { type: 'reset' };
     }
@@ -141,7 +141,7 @@ export function watch<Value>(
  * @param collection - The collection that contains the keys.
  * @param options - Key, prefix, abort signal, and the tolerated outage in milliseconds (default 60,000).
  * @returns An endless async iterator over the changes.
- * @throws {@link KvorumError} with the code `history-gone` if changes were compacted before they were read.
+ * @throws {@link KvorumError} with the code `history-compacted` if changes were compacted before they were read.
  * @throws {@link UnavailableError} if the cluster is unreachable for `timeoutMs`.
  * @example
  * for await (const { key } of watchKeys(kv, { prefix: 'images/' })) cache.delete(key);

@@ -139,11 +139,11 @@ async function ask<Answer>(url: string, body?: object, credentials = {}): Promis
     reply = await fetch(url, { ...(body === undefined ? {} : post), signal, redirect: 'manual' });
     answer = await reply.json();
   } catch (cause) {
-    const facts = { code: 'no-answer', applied: 'nothing', cause } as const;
+    const facts = { code: 'no-response', applied: 'nothing', cause } as const;
     throw new UnavailableError(`No controller answers at ${url}: --controller says where it is`, facts);
   }
   if (reply.ok) return answer as Answer;
-  const { code = 'not-a-store', detail = 'This is no answer of a controller.' } = answer as Record<
+  const { code = 'unexpected-response', detail = 'This is no answer of a controller.' } = answer as Record<
     string,
     string
   >;

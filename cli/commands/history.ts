@@ -62,7 +62,7 @@ async function takeBackFrom(key: string, options: UndoCommandOptions): Promise<U
   try {
     return await takeBack(storeOf(options), key, { to, ...expiry });
   } catch (error) {
-    const isGone = error instanceof KvorumError && error.code === 'history-gone';
+    const isGone = error instanceof KvorumError && error.code === 'history-compacted';
     if (!isGone || archive === undefined) throw error;
     if (to === undefined)
       throw new UsageError(

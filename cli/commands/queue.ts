@@ -166,7 +166,7 @@ async function work(queue: string, command: readonly string[], options: WorkOpti
 }
 
 function partlyDone(cause: Error): client.UnknownOutcomeError {
-  const code = cause instanceof client.KvorumError ? cause.code : 'no-answer';
+  const code = cause instanceof client.KvorumError ? cause.code : 'no-response';
   const message = `Some jobs were processed, and others may be left. ${cause.message}`;
   return new client.UnknownOutcomeError(message, { code, applied: 'unknown', cause });
 }

@@ -44,7 +44,7 @@ export async function readView<View>(
   throw failure ?? new UnavailableError('No time was left', notAnswered);
 }
 
-const notAnswered = { code: 'no-answer', applied: 'nothing' } as const;
+const notAnswered = { code: 'no-response', applied: 'nothing' } as const;
 
 export const ownFetch: AgentFetch = (url, init) => fetch(url, init);
 
@@ -70,7 +70,7 @@ async function ask<View>(fetch: AgentFetch, url: string, limitMs: number): Promi
     }
     return new UnavailableError(`Nothing answers at ${url}`, { ...notAnswered, cause });
   }
-  const { code = 'not-a-store', detail = 'This is no answer of a store.' } = (view ?? {}) as {
+  const { code = 'unexpected-response', detail = 'This is no answer of a store.' } = (view ?? {}) as {
     code?: string;
     detail?: string;
   };

@@ -168,7 +168,10 @@ function parseIncrement(head: RequestHead, key: Uint8Array, parameters: Paramete
 
 function parseRenew(head: RequestHead, key: Uint8Array, seconds: string): RenewCommand {
   if (head.ifMatch === null)
-    throw new KvorumError('condition-required', 'A renewal needs If-Match with the version, or * for any.');
+    throw new KvorumError(
+      'precondition-required',
+      'A renewal needs If-Match with the version, or * for any.',
+    );
   const condition = writePrecondition(head.ifMatch, head.ifNoneMatch);
   const ttlMs = ttlMsOf(decimalIn(seconds), 'renew', null);
   checkTransactionalCondition(condition, null);
@@ -199,7 +202,7 @@ function parseRelease(head: RequestHead, key: Uint8Array, parameters: Parameters
   const { type, versions } = writePrecondition(head.ifMatch, head.ifNoneMatch);
   const [version] = versions ?? [];
   if (type !== 'ifMatch' || version === undefined || versions?.length !== 1)
-    throw new KvorumError('condition-required', 'A release needs If-Match with the version of the claim.');
+    throw new KvorumError('precondition-required', 'A release needs If-Match with the version of the claim.');
   return {
     type: 'release',
     key,

@@ -20,7 +20,7 @@ const plainKey = /^[!$&-[\]-~]+$/;
 const errorCodes: Record<NotAppliedReason, ErrorCode> = {
   moved: 'unavailable',
   unavailable: 'unavailable',
-  moving: 'moving',
+  moving: 'partition-moving',
   noQuorum: 'no-quorum',
   overloaded: 'overloaded',
   full: 'disk-full',
@@ -86,7 +86,7 @@ function writeFailure(result: Exclude<PutResult, { type: 'applied' }>): Reply {
     case 'absent':
       return problemReply('key-not-found', 'Nothing was applied: there was nothing to delete.');
     case 'lockLost':
-      return problemReply('lease-over', lockLostText);
+      return problemReply('ttl-expired', lockLostText);
     case 'notApplied':
       return notApplied(result, 'Nothing was applied');
     case 'unknown':
@@ -134,7 +134,7 @@ export function getVersionReply({ version }: GetVersionCommand, result: GetVersi
   if (result.type !== 'noValue') return readReply(result);
   const text = formatVersion(version);
   if (result.cause === 'compacted')
-    return problemReply('history-gone', `The history does not reach back to ${text}.`);
+    return problemReply('history-compacted', `The history does not reach back to ${text}.`);
   const reason = result.cause === 'deleted' ? 'is a deletion' : 'was never a version of this key';
   return problemReply('key-not-found', `There is no value: ${text} ${reason}.`);
 }

@@ -113,7 +113,7 @@ function checkOwner(key: Uint8Array, owner: Uint8Array, where: string | null): v
   if (Buffer.compare(key, owner) === 0) throw invalid('malformed-query', where, 'with must name another key');
   if (tagOf(key) === null || tagOf(key) !== tagOf(owner)) {
     const problem = 'with must name a key that has the same {tag}, such as {w7}:alive for {w7}:job';
-    throw invalid('different-tags', where, problem);
+    throw invalid('hash-tag-mismatch', where, problem);
   }
   if (key.length + owner.length > expiringKeyBytesMax)
     throw invalid(

@@ -37,7 +37,7 @@ export function answerPages(app: Express, guard: BrowserGuard): void {
   app.use((request, response, next) => {
     const visit = visitOf(request);
     const refusal = guard.refusal(visit, isLoopback(request.socket));
-    if (refusal !== '') throw new KvorumError('foreign-page', refusal);
+    if (refusal !== '') throw new KvorumError('origin-not-allowed', refusal);
     setFields(response, guard.sharedFields(visit.origin));
     if (guard.isPreflight(visit)) {
       setFields(response, preflightFields('GET, HEAD'));

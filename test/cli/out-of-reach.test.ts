@@ -33,7 +33,7 @@ async function hostile(manner: keyof typeof manners): Promise<HostileServer> {
 
 const answers = [
   { status: 401, code: 'unauthorized', ending: 4 },
-  { status: 403, code: 'foreign-page', ending: 4 },
+  { status: 403, code: 'origin-not-allowed', ending: 4 },
   { status: 503, code: 'no-quorum', ending: 3 },
   { status: 429, code: 'overloaded', ending: 3 },
   { status: 507, code: 'disk-full', ending: 3 },

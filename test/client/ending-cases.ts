@@ -39,7 +39,7 @@ export const endingCases: readonly ClientCase[] = [
       await throws(ConflictError, () => worker.put('a', 'work', { with: 'alive' }));
       equal(
         (await throws(InvalidRequestError, () => kv.put('{w8}', '', { with: '{w7}' }))).code,
-        'different-tags',
+        'hash-tag-mismatch',
       );
     },
   },
@@ -205,7 +205,7 @@ export const endingCases: readonly ClientCase[] = [
       equal(await images.get('dot'), undefined);
       await undo(images, 'dot');
       equal([...((await images.get('dot'))?.value ?? [])], [1, 255]);
-      equal((await throws(InvalidRequestError, () => undo(kv, 'never'))).code, 'history-gone');
+      equal((await throws(InvalidRequestError, () => undo(kv, 'never'))).code, 'history-compacted');
       await throws(ConflictError, () => images.put('dot', Uint8Array.of(1), { ifAbsent: true }));
     },
   },

@@ -83,7 +83,7 @@ describe('a call', () => {
     const kv = connect(url, { timeoutMs });
     await expect(kv.get('key')).rejects.toThrow(UnavailableError);
     await expect(kv.put('key', 'value')).rejects.toThrow(UnknownOutcomeError);
-    await expect(kv.delete('key')).rejects.toMatchObject({ applied: 'unknown', code: 'no-answer' });
+    await expect(kv.delete('key')).rejects.toMatchObject({ applied: 'unknown', code: 'no-response' });
     await expect(kv.update('key', () => 'value')).rejects.toThrow(KvorumError);
     expect(requests()).toBeGreaterThan(3);
   });

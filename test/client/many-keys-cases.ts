@@ -211,7 +211,7 @@ const counters: ClientCase[] = [
       await throws(OutOfBoundsError, () => increment(kv, 'hits', -8, { min: 0 }));
       equal((await kv.get('hits'))?.value, '7');
       await kv.put('word', 'seven');
-      equal((await throws(InvalidRequestError, () => increment(kv, 'word'))).code, 'not-a-number');
+      equal((await throws(InvalidRequestError, () => increment(kv, 'word'))).code, 'not-an-integer');
     },
   },
   {
@@ -251,7 +251,7 @@ const counters: ClientCase[] = [
         t.put('{a}', '1');
         t.put('{b}', '1');
       });
-      equal((await throws(InvalidRequestError, () => apart)).code, 'different-tags');
+      equal((await throws(InvalidRequestError, () => apart)).code, 'hash-tag-mismatch');
     },
   },
   {

@@ -56,7 +56,7 @@ describe('after an attempt', () => {
     const later: Outcome = {
       type: 'answer',
       status: 503,
-      code: 'moving',
+      code: 'partition-moving',
       applied: 'nothing',
       retryAfterMs: 1_000,
     };

@@ -57,7 +57,7 @@ describe('a call', () => {
     await connect('http://store', { fetch: store.fetch }).put('key', 'value');
     const kv = connect('http://store', { fetch });
     expect(await outcomeOf(kv.get('key'))).toBe('done');
-    expect(await outcomeOf(kv.get('key', { timeoutMs: 13_000 }))).toMatchObject({ code: 'no-answer' });
+    expect(await outcomeOf(kv.get('key', { timeoutMs: 13_000 }))).toMatchObject({ code: 'no-response' });
     expect(requests).toEqual(['GET', 'GET']);
   });
 

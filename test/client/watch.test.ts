@@ -148,7 +148,7 @@ describe('a watch', () => {
     const { kv, far } = twoWays(async (url, deliver) => {
       if (!isGone || !url.searchParams.has('since')) return deliver();
       isGone = false;
-      return refusal(410, 'history-gone');
+      return refusal(410, 'history-compacted');
     });
     await kv.put('old', '1');
     const told: string[] = [];
@@ -169,7 +169,7 @@ describe('a watch', () => {
       .next()
       .catch((thrown: unknown) => thrown);
     expect(error).toBeInstanceOf(KvorumError);
-    expect(error).toMatchObject({ code: 'history-gone' });
+    expect(error).toMatchObject({ code: 'history-compacted' });
   });
 });
 
@@ -178,7 +178,7 @@ describe('a mirror', () => {
     let isRefused = false;
     const { kv, far } = twoWays(async (_url, deliver) => {
       const reply = await deliver();
-      return isRefused ? refusal(403, 'foreign-page') : reply;
+      return isRefused ? refusal(403, 'origin-not-allowed') : reply;
     });
     const until = async (isSo: () => boolean) => {
       while (!isSo()) await new Promise((resolve) => setTimeout(resolve, 5));

@@ -43,7 +43,7 @@ it('rejects all requests until the access policy is loaded', async () => {
   await cluster.startOperator();
   expect(await statuses('/readyz', null)).toEqual([503, 503, 503]);
   const refused = await cluster.ask(1, '/v1/kv/a', pod);
-  expect(await refused.json()).toMatchObject({ status: 503, code: 'access-unknown' });
+  expect(await refused.json()).toMatchObject({ status: 503, code: 'policy-not-loaded' });
 });
 
 it('grants a pod the permissions of a KvorumAccess on every worker until it is deleted', async () => {

@@ -163,7 +163,7 @@ it('rejects all requests on a worker that starts with an invalid policy file', a
   });
   expect((await fetch(`${cluster.workerUrl(0)}/readyz`)).status).toBe(503);
   const refused = await ask(0, '/v1/kv/shop%2F1', admin);
-  expect(await refused.json()).toMatchObject({ status: 503, code: 'access-unknown' });
+  expect(await refused.json()).toMatchObject({ status: 503, code: 'policy-not-loaded' });
   expect((await ask(1, '/v1/kv/shop%2F1', admin)).status).toBe(200);
   writeFileSync(file, whole);
   await eventually('the worker to let people in', async () => {

@@ -127,7 +127,7 @@ describe('restore after total cluster loss', () => {
     await put(next, 'repeated', 'first', once);
     expect(await (await fetch(`${next}/v1/kv/repeated`)).text()).toBe('second');
     const goneOn = await fetch(`${next}/v1/watch?prefix=client&wait=0&since=${cursor}`);
-    expect([goneOn.status, await goneOn.text()]).toEqual([410, expect.stringContaining('history-gone')]);
+    expect([goneOn.status, await goneOn.text()]).toEqual([410, expect.stringContaining('history-compacted')]);
     const etag = before.headers.get('etag') ?? '';
     expect((await put(next, 'repeated', 'third', { 'If-Match': etag })).status).toBe(412);
     await eventually('the key ends', async () =>

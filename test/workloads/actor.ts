@@ -22,7 +22,7 @@ type WriteRequest = Omit<Write, 'start' | 'end' | 'outcome' | 'version'>;
 
 /** Error codes that indicate a defect in the client, the server or the workload. */
 const defectCodes =
-  /^(malformed|unknown-|unexpected|internal|invalid|import-refused|idempotency|not-a-number)/;
+  /^(malformed|unknown-|unexpected|internal|invalid|invalid-import|idempotency|not-an-integer)/;
 /** A listing records the absence of the keys of this many recent writes, which bounds the history. */
 const recentWrites = 100;
 

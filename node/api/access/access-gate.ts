@@ -160,7 +160,7 @@ export class AccessGate implements Gate {
   private clientOf({ authorization, isLocal, address, memory = newMemory() }: Visit): KnownClient {
     if (isLocal === true && authorization === null) return localClient;
     if (this.mode === null)
-      throw new KvorumError('access-unknown', 'Nothing was applied: the log of the worker says why.');
+      throw new KvorumError('policy-not-loaded', 'Nothing was applied: the log of the worker says why.');
     return this.clients.identify(authorization, memory, address);
   }
 
@@ -179,7 +179,7 @@ export class AccessGate implements Gate {
 }
 
 function limitReached({ subject }: KnownClient): KvorumError {
-  return new KvorumError('limit-reached', `Nothing was applied: rate limit exceeded for ${subject}.`);
+  return new KvorumError('rate-limited', `Nothing was applied: rate limit exceeded for ${subject}.`);
 }
 
 function newMemory(): ClientMemory {

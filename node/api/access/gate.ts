@@ -79,13 +79,13 @@ export interface Gate {
   /**
    * Charges one request to the client's rate limit. Call once per request, after {@link check}.
    *
-   * @throws KvorumError `limit-reached` if the limit is exhausted.
+   * @throws KvorumError `rate-limited` if the limit is exhausted.
    */
   admit(visit: Visit): void;
   /**
    * Charges the request body. Call once per request, immediately before performing it.
    *
-   * @throws KvorumError `limit-reached` if the byte limit is exhausted, or `overloaded` if the request is a
+   * @throws KvorumError `rate-limited` if the byte limit is exhausted, or `overloaded` if the request is a
    * write that the audit log has no capacity to record.
    */
   start(visit: Visit, call: Call, bodyBytes: number): void;

@@ -102,7 +102,7 @@ function itemJson(result: BatchItemResult): ItemJson {
     case 'responseFull':
       return failed('body-too-large', 'other values fill the response: request this key in another batch');
     case 'lockLost':
-      return failed('lease-over', lockLostText);
+      return failed('ttl-expired', lockLostText);
     case 'notApplied':
       return failed(errorCodeOf(result.reason), result.detail);
     case 'unknown':

@@ -27,7 +27,7 @@ function valueResponses(content: object | null): Record<string, object> {
     '200': { description: 'The value.', headers, ...(content === null ? {} : { content }) },
     '304': { description: 'The key is in the version that If-None-Match names.', headers },
     ...reading,
-    ...problems('history-gone'),
+    ...problems('history-compacted'),
   };
 }
 
@@ -114,7 +114,7 @@ const postOperation = (by: string) => ({
       content: { 'application/json': { schema: { $ref: '#/components/schemas/Incremented' } } },
     },
     ...writing,
-    ...problems('not-a-number', 'out-of-bounds', 'not-enabled', 'condition-required'),
+    ...problems('not-an-integer', 'out-of-bounds', 'upgrade-not-finalized', 'precondition-required'),
     ...problems('length-required', 'value-too-large', 'body-too-large', 'unsupported-media-type'),
   },
 });
@@ -147,7 +147,7 @@ export const keyOperations = (parameter: object, by: string) => ({
       '201': receiptResponse('Created.'),
       ...writing,
       ...problems('length-required', 'value-too-large', 'unsupported-media-type'),
-      ...problems('lease-over', 'different-tags', 'not-enabled', 'body-too-large'),
+      ...problems('ttl-expired', 'hash-tag-mismatch', 'upgrade-not-finalized', 'body-too-large'),
     },
   },
   post: postOperation(by),

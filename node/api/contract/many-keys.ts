@@ -44,8 +44,8 @@ export const batchOperations = {
     responses: {
       ...problems(
         ...(['malformed-body', 'malformed-query', 'unknown-parameter', 'malformed-header'] as const),
-        ...(['malformed-request', 'foreign-page', 'method-not-allowed', 'request-timeout'] as const),
-        ...(['value-too-large', 'body-too-large', 'target-too-long', 'headers-too-large'] as const),
+        ...(['malformed-request', 'origin-not-allowed', 'method-not-allowed', 'request-timeout'] as const),
+        ...(['value-too-large', 'body-too-large', 'uri-too-long', 'headers-too-large'] as const),
       ),
       '200': { description: 'Every operation has its answer.', content: json('BatchResults') },
       '429': results('Some were refused: send the same batch again.'),
@@ -158,7 +158,13 @@ export const transactionOperations = {
         content: json('Transacted'),
       },
       ...writing,
-      ...problems('malformed-body', 'different-tags', 'not-a-number', 'out-of-bounds', 'not-enabled'),
+      ...problems(
+        'malformed-body',
+        'hash-tag-mismatch',
+        'not-an-integer',
+        'out-of-bounds',
+        'upgrade-not-finalized',
+      ),
       ...problems('value-too-large', 'body-too-large'),
     },
   },
@@ -199,7 +205,7 @@ export const watchOperations = {
         content: { 'text/event-stream': { schema: text }, ...json('Changes') },
       },
       ...reading,
-      ...problems('history-gone'),
+      ...problems('history-compacted'),
     },
   },
 };
@@ -229,13 +235,19 @@ const importing = (operationId: string) => ({
   responses: {
     '200': { description: 'All is stored.', content: json('Imported') },
     ...problems(
-      'import-refused',
+      'invalid-import',
       'import-interrupted',
       'malformed-query',
       'unknown-parameter',
       'malformed-header',
     ),
-    ...problems('overloaded', 'method-not-allowed', 'foreign-page', 'internal', 'not-enabled'),
+    ...problems(
+      'overloaded',
+      'method-not-allowed',
+      'origin-not-allowed',
+      'internal',
+      'upgrade-not-finalized',
+    ),
   },
 });
 

@@ -58,8 +58,8 @@ interface Operation {
 /** Adds bearer authentication and its error responses to all paths except `openPaths`. */
 function guarded<Paths extends Record<string, object>>(paths: Paths): Paths {
   const refusals = problems(
-    ...(['unauthenticated', 'forbidden', 'tls-required', 'foreign-page'] as const),
-    ...(['limit-reached', 'access-unknown'] as const),
+    ...(['unauthenticated', 'forbidden', 'tls-required', 'origin-not-allowed'] as const),
+    ...(['rate-limited', 'policy-not-loaded'] as const),
   );
   const all = Object.entries(paths).map(([path, item]): [string, object] => {
     if (openPaths.has(path)) return [path, item];

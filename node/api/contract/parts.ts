@@ -74,15 +74,15 @@ const always = problems(
   'unexpected-body',
   'method-not-allowed',
   'request-timeout',
-  'target-too-long',
+  'uri-too-long',
   'expectation-failed',
   'overloaded',
   'headers-too-large',
   'not-implemented',
   'no-quorum',
-  'moving',
+  'partition-moving',
   'unavailable',
-  'unsupported-version',
+  'http-version-not-supported',
 );
 export const reading = { ...always, ...problems('key-not-found', 'precondition-failed') };
 export const writing = {

@@ -68,7 +68,7 @@ export const claimOperations = {
       },
       '204': { description: 'No job is available.', headers: { 'Kvorum-Waited': waited } },
       ...writing,
-      ...problems('not-enabled', 'lease-over'),
+      ...problems('upgrade-not-finalized', 'ttl-expired'),
     },
   },
 };

@@ -226,7 +226,7 @@ export class Connection {
     this.request.begin(head, served);
     if (this.isSpare) throw new KvorumError('overloaded', 'Nothing was applied: too many clients.');
     const refusal = this.context.guard.refusal(head, this.request.isLoopback);
-    if (refusal !== '') throw new KvorumError('foreign-page', `Nothing was applied: ${refusal}`);
+    if (refusal !== '') throw new KvorumError('origin-not-allowed', `Nothing was applied: ${refusal}`);
     this.unread = this.unread.subarray(headLength);
     this.isKept = isKept && !this.isEnded;
     const hasBody = head.isChunked || (head.contentLength ?? 0) > 0;

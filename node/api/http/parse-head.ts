@@ -62,7 +62,7 @@ function parseRequestLine(line: string): { head: RequestHead; isVersion11: boole
   if (target === '' || notInTarget.test(target)) throw malformed('the target is empty or has a space in it');
   if (version !== 'HTTP/1.1' && version !== 'HTTP/1.0') {
     if (!/^HTTP\/\d\.\d$/.test(version)) throw malformed('the request line does not end in a version');
-    throw new KvorumError('unsupported-version', 'This server speaks HTTP/1.1.');
+    throw new KvorumError('http-version-not-supported', 'This server speaks HTTP/1.1.');
   }
   const isVersion11 = version === 'HTTP/1.1';
   return { head: newHead(method, target), isVersion11, isKept: isVersion11 };
@@ -120,5 +120,5 @@ export function headTooLarge(unread: Buffer, headBytesMax: number): KvorumError 
   const lineEnd = unread.indexOf('\r\n');
   const isTarget = lineEnd < 0 || lineEnd > headBytesMax;
   const detail = `Request line and header fields together are at most ${headBytesMax} bytes.`;
-  return new KvorumError(isTarget ? 'target-too-long' : 'headers-too-large', detail);
+  return new KvorumError(isTarget ? 'uri-too-long' : 'headers-too-large', detail);
 }

@@ -92,7 +92,7 @@ function claimReply({ ttlMs }: ClaimCommand, result: ClaimResult): Reply {
   if (result.type === 'empty') return { status: 204, headers: [], body: '' };
   if (result.type === 'claimLost')
     return problemReply(
-      'lease-over',
+      'ttl-expired',
       'An earlier attempt with this Idempotency-Key claimed a job, but that claim has ended.',
     );
   if (result.type !== 'applied') return rejectionReply(result);

@@ -18,7 +18,7 @@ const rejections: Record<Rejected['cause'], [ErrorCode, string]> = {
     'precondition-failed',
     'a condition is not met, or a key written with ttl "keep" does not exist',
   ],
-  notNumber: ['not-a-number', 'the value is not an integer'],
+  notNumber: ['not-an-integer', 'the value is not an integer'],
   noOwner: ['precondition-failed', causeTexts.noOwner],
   observesDependent: [
     'malformed-body',

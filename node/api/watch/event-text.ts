@@ -24,7 +24,7 @@ export function watchFailureReply(reason: 'historyGone' | 'unavailable'): Reply 
         'This worker cannot reach a quorum for the watched keys. Try another worker.',
       )
     : problemReply(
-        'history-gone',
+        'history-compacted',
         'The history since the cursor was compacted. Start a new watch and read the keys again.',
       );
 }

@@ -106,12 +106,12 @@ export class ImportFile {
       const { lines, isTooLong } = splitter.push(piece);
       for (const line of lines) await this.addLine(line);
       const limit = `a value is at most ${valueBytesMax} bytes (--value-bytes-max)`;
-      if (isTooLong) throw this.failure('import-refused', `line ${this.lines + 1} is too long: ${limit}`);
+      if (isTooLong) throw this.failure('invalid-import', `line ${this.lines + 1} is too long: ${limit}`);
     }
     await this.addLine(splitter.rest());
     if (!this.isComplete && !this.options.isPartial) {
       const found = `line ${this.lines}: the file is truncated: it ends after ${this.rows} rows without a trailer`;
-      throw this.failure('import-refused', `${found}; use ?partial=true to import it anyway`);
+      throw this.failure('invalid-import', `${found}; use ?partial=true to import it anyway`);
     }
     await this.storeChunk({ isLast: true });
     return this.finish();
@@ -128,7 +128,7 @@ export class ImportFile {
       : `${stored} rows from lines 1 to ${this.startedLine} were stored.`;
     const possibly = uncertain === 0 ? '' : ` ${uncertain} more may have been stored.`;
     // Other codes promise that nothing was applied.
-    const reported = code === 'import-interrupted' ? code : 'import-refused';
+    const reported = code === 'import-interrupted' ? code : 'invalid-import';
     return new ImportError(reported, `${problem}. ${progress}${possibly}`, 'unknown');
   }
 
@@ -154,7 +154,7 @@ export class ImportFile {
   }
 
   private invalidLine(problem: string): ImportError {
-    return this.failure('import-refused', `line ${this.lines}: ${problem}`);
+    return this.failure('invalid-import', `line ${this.lines}: ${problem}`);
   }
 
   private parseObject(text: string): Record<string, unknown> {
@@ -185,7 +185,7 @@ export class ImportFile {
     try {
       row = parseImportRow(fields, `line ${line}`, limits, clock.wall());
     } catch (error) {
-      throw error instanceof KvorumError ? this.failure('import-refused', rowProblem(fields, error)) : error;
+      throw error instanceof KvorumError ? this.failure('invalid-import', rowProblem(fields, error)) : error;
     }
     const { write } = row;
     const isPlainPut =
@@ -280,8 +280,8 @@ export class ImportFile {
 
   private ownerFailure(problem: string, count: number): ImportError {
     const { stored } = this.writer;
-    if (stored === 0) return this.failure('import-refused', problem);
+    if (stored === 0) return this.failure('invalid-import', problem);
     const progress = `${count} dependent rows were not stored. The other rows were stored (${stored} in total).`;
-    return new ImportError('import-refused', `${problem}. ${progress}`, 'unknown');
+    return new ImportError('invalid-import', `${problem}. ${progress}`, 'unknown');
   }
 }

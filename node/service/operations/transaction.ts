@@ -107,7 +107,7 @@ function checkKeys({ conditions, writes, reads }: TransactionCommand): void {
   const tag = tagOf(first);
   if (new Set(keys.map(keyText)).size > 1 && (tag === null || !keys.every((key) => tagOf(key) === tag)))
     throw new KvorumError(
-      'different-tags',
+      'hash-tag-mismatch',
       'Nothing was applied: all keys need the same {tag}, such as {order-7}:state and {order-7}:cart.',
     );
   // The key of an append is a queue, and each append writes a new key.

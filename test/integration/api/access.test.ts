@@ -133,7 +133,7 @@ describe('a worker with access control', () => {
 it('a worker without an access policy rejects all requests', async () => {
   const closed = await new RunningApi({}, { gate: new AccessGate({ isOwn: () => true, audit }) }).start();
   const problem = await problemIn('GET', kvPath, await closed.fetch('/v1/kv/a', { headers: bearer(shop) }));
-  expect(problem).toMatchObject({ status: 503, code: 'access-unknown', retryable: true });
+  expect(problem).toMatchObject({ status: 503, code: 'policy-not-loaded', retryable: true });
   await closed.stop();
 });
 

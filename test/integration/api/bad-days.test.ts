@@ -17,7 +17,7 @@ afterEach(() => api.stop());
 describe('a write that was not applied', () => {
   it.each<[NotAppliedReason, number, string, string | null]>([
     ['noQuorum', 503, 'no-quorum', '1'],
-    ['moving', 503, 'moving', '1'],
+    ['moving', 503, 'partition-moving', '1'],
     ['moved', 503, 'unavailable', '1'],
     ['unavailable', 503, 'unavailable', '1'],
     ['overloaded', 429, 'overloaded', '1'],

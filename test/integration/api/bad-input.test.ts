@@ -181,7 +181,7 @@ describe('header fields', () => {
     const unended = parseReply(await api.raw(`GET /v1/kv/a HTTP/1.1\r\nHost: x\r\nX: ${'y'.repeat(20_000)}`));
     expect(unended).toMatchObject({ status: 431, code: 'headers-too-large' });
     const target = parseReply(await api.raw(`GET /v1/kv/${'a'.repeat(20_000)}`));
-    expect(target).toMatchObject({ status: 414, code: 'target-too-long' });
+    expect(target).toMatchObject({ status: 414, code: 'uri-too-long' });
   });
 });
 
@@ -287,7 +287,7 @@ describe('invalid HTTP', () => {
 
   it('returns 505 for an unsupported HTTP version', async () => {
     const reply = await api.raw('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n');
-    expect(parseReply(reply)).toMatchObject({ status: 505, code: 'unsupported-version' });
+    expect(parseReply(reply)).toMatchObject({ status: 505, code: 'http-version-not-supported' });
   });
 
   it('returns 400 immediately for a truncated request line', async () => {

@@ -50,7 +50,7 @@ describe('a browser request', () => {
   it.each(refused)('%s %s with %j is rejected', async (method, path, headers) => {
     const { status, body } = await ask(method, path, { Host: here(), ...headers });
     expect(status).toBe(403);
-    expect(JSON.parse(body)).toMatchObject({ code: 'foreign-page', applied: 'nothing' });
+    expect(JSON.parse(body)).toMatchObject({ code: 'origin-not-allowed', applied: 'nothing' });
     expect((await ask('GET', key, {})).body).toBe('value');
   });
 

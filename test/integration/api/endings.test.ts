@@ -98,11 +98,11 @@ describe('a dependent key', () => {
   });
 
   it.each([
-    ['with=%7Bv%7Dalive', 'different-tags'],
-    ['with=alive', 'different-tags'],
+    ['with=%7Bv%7Dalive', 'hash-tag-mismatch'],
+    ['with=alive', 'hash-tag-mismatch'],
     ['with=%7Bw%7Djob', 'malformed-query'],
     ['with=%7Bw%7Dalive&ttl=5', 'malformed-query'],
-    ['with=', 'different-tags'],
+    ['with=', 'hash-tag-mismatch'],
     [`with=%7Bw%7D${'k'.repeat(1_000)}`, 'malformed-key'],
   ])('is rejected with ?%s', async (query, code) => {
     expect((await problemIn('PUT', kvPath, await tie('{w}job', query))).code).toBe(code);
@@ -131,7 +131,7 @@ describe('version history', () => {
     }
     api.store.baseSeq = Infinity;
     const gone = await problemIn('GET', kvPath, await get('a', `?version=${version}`));
-    expect(gone).toMatchObject({ status: 410, code: 'history-gone' });
+    expect(gone).toMatchObject({ status: 410, code: 'history-compacted' });
     // A version that is still current remains readable.
     expect(await textOf(await get('b', `?version=${other.version}`))).toBe('other');
   });

@@ -127,7 +127,7 @@ describe('an invalid file', () => {
   ])('with %s is rejected by the worker and the client', async (_name, line, text) => {
     const file = Buffer.from(row + line, 'latin1');
     const problem = await problemIn('PUT', '/v1/import', await upload(file));
-    expect(problem).toMatchObject({ code: 'import-refused', applied: 'nothing' });
+    expect(problem).toMatchObject({ code: 'invalid-import', applied: 'nothing' });
     const byteByByte = [...file].map((byte) => Uint8Array.of(byte));
     for (const message of [problem.detail, await verifyExport(byteByByte).catch(String)]) {
       expect(message).toContain('line 2');

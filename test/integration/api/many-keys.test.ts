@@ -272,7 +272,7 @@ describe('export and import', () => {
     };
     for (const [how, [file = '', text]] of Object.entries(files)) {
       const { status, code, detail } = await refused(file);
-      expect({ how, status, code }).toEqual({ how, status: 400, code: 'import-refused' });
+      expect({ how, status, code }).toEqual({ how, status: 400, code: 'invalid-import' });
       expect(detail).toContain(text);
       expect(detail).toContain('Nothing of it was stored');
       expect(api.store.rows.size).toBe(0);
@@ -336,7 +336,7 @@ describe('export and import', () => {
       { key: '{w7}:alive', value: '1', ttl: 60 },
     ];
     const problem = await refused(rows.map((row) => JSON.stringify(row)).join('\n'), '?partial=true');
-    expect(problem).toMatchObject({ status: 400, code: 'import-refused' });
+    expect(problem).toMatchObject({ status: 400, code: 'invalid-import' });
     expect(problem.detail).toMatch(/owner of "\{w8\}:job" does not exist.*\(2 in total\)/);
   });
 
@@ -364,7 +364,7 @@ describe('export and import', () => {
       },
     });
     const problem = await problemIn('PUT', '/v1/import', await load(body));
-    expect(problem).toMatchObject({ code: 'import-refused', applied: 'unknown' });
+    expect(problem).toMatchObject({ code: 'invalid-import', applied: 'unknown' });
     expect(problem.detail).toContain(`The first ${api.store.rows.size} rows were stored`);
     expect(api.store.rows.size).toBeGreaterThan(0);
   });

@@ -78,7 +78,7 @@ describe('a queue', () => {
     await api.put(job.key ?? '', 'other');
     expect(await problemIn('POST', '/v1/claim', await ask('prefix={jobs}/', name))).toMatchObject({
       status: 409,
-      code: 'lease-over',
+      code: 'ttl-expired',
     });
   });
 
@@ -141,8 +141,8 @@ describe('a queue', () => {
     ['key={jobs}/&append&delay=', {}, 400, 'malformed-query'],
     ['key={jobs}/1&release&delay=1', {}, 400, 'malformed-query'],
     ['key={jobs}/1&release=later', { 'If-Match': '"3-1"' }, 400, 'malformed-query'],
-    ['key={jobs}/1&release', {}, 428, 'condition-required'],
-    ['key={jobs}/1&release', { 'If-Match': '*' }, 428, 'condition-required'],
+    ['key={jobs}/1&release', {}, 428, 'precondition-required'],
+    ['key={jobs}/1&release', { 'If-Match': '*' }, 428, 'precondition-required'],
   ])('rejects ?%s', async (query, headers, status, code) => {
     const response = await post(`/v1/kv?${query}`, headers, 'x');
     expect(await problemIn('POST', '/v1/kv', response)).toMatchObject({ status, code });

@@ -194,6 +194,6 @@ it('rate-limits each identity separately', async () => {
   while (!asked.includes(429)) asked.push((await put('shop/1', cart)).status);
   const refused = await put('shop/1', cart);
   expect([refused.status, refused.headers.get('Retry-After')]).toEqual([429, '1']);
-  expect(await refused.json()).toMatchObject({ code: 'limit-reached', applied: 'nothing' });
+  expect(await refused.json()).toMatchObject({ code: 'rate-limited', applied: 'nothing' });
   expect((await put('shop/1', web)).status).toBe(200);
 });

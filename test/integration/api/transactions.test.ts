@@ -82,8 +82,8 @@ describe('a transaction', () => {
 
   const put = (key: string) => ({ op: 'put', key, value: '' });
   it.each<[string, unknown, string]>([
-    ['different tags', { do: [put('{a}1'), put('{b}1')] }, 'different-tags'],
-    ['keys without a tag', { do: [put('a'), put('b')] }, 'different-tags'],
+    ['different tags', { do: [put('{a}1'), put('{b}1')] }, 'hash-tag-mismatch'],
+    ['keys without a tag', { do: [put('a'), put('b')] }, 'hash-tag-mismatch'],
     ['a key twice', { do: [put('a'), put('a')] }, 'malformed-body'],
     ['no key', {}, 'malformed-body'],
     ['an unknown part', { then: [] }, 'malformed-body'],
@@ -103,7 +103,7 @@ describe('a transaction', () => {
   it('is unavailable until the data format supports it', async () => {
     api.store.formatVersion = 1;
     const problem = await problemIn('POST', '/v1/txn', await transact({ do: [put('a')] }));
-    expect(problem).toMatchObject({ status: 501, code: 'not-enabled' });
+    expect(problem).toMatchObject({ status: 501, code: 'upgrade-not-finalized' });
   });
 });
 
@@ -120,7 +120,7 @@ describe('a counter', () => {
     expect(await (await api.fetch('/v1/kv/hits')).text()).toBe('3');
     await api.put('text', 'three');
     const text = await problemIn('POST', kvPath, await increment('text', 'increment=1'));
-    expect(text.code).toBe('not-a-number');
+    expect(text.code).toBe('not-an-integer');
   });
 
   it('keeps the TTL that it was created with, regardless of later increments', async () => {

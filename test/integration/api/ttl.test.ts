@@ -130,12 +130,12 @@ describe('a retried put with a TTL', () => {
 
   it('does not report a lost lock as acquired, or as never applied', async () => {
     const [, retry] = await retryAfterOverwrite('lost', { 'If-None-Match': '*' });
-    expect(retry).toMatchObject({ status: 409, code: 'lease-over', applied: 'unknown' });
+    expect(retry).toMatchObject({ status: 409, code: 'ttl-expired', applied: 'unknown' });
     const lock = () =>
       batch([{ op: 'put', key: 'b', value: '', ttl: 60, ifAbsent: true }], { 'Idempotency-Key': 'b' });
     await lock();
     await put('b');
-    expect((await lock()).results).toMatchObject([{ status: 409, code: 'lease-over' }]);
+    expect((await lock()).results).toMatchObject([{ status: 409, code: 'ttl-expired' }]);
   });
 
   it('restarts the TTL of a lock that is still held', async () => {

@@ -166,7 +166,7 @@ describe('a watch stream', () => {
     const cursor = formatCursor('test', 1, new Map([[0, { epoch: 3, seq: 1 }]]));
     const response = api.fetch(`/v1/watch?key=a&since=${cursor}`);
     (await begun()).sink.gone();
-    expect(await problemIn('GET', '/v1/watch', await response)).toMatchObject({ code: 'history-gone' });
+    expect(await problemIn('GET', '/v1/watch', await response)).toMatchObject({ code: 'history-compacted' });
   });
 
   it('applies backpressure for a slow client, and resumes when it reads', async () => {

@@ -68,7 +68,7 @@ describe('the byte limit', () => {
     await Promise.all(connections.map((connection) => connection.untilReceived('100 Continue')));
     for (const connection of connections) connection.send('x'.repeat(600));
     const responses = await Promise.all(connections.map((connection) => connection.untilReceived('}\n')));
-    expect(responses.filter((response) => response.includes('limit-reached'))).toHaveLength(3);
+    expect(responses.filter((response) => response.includes('rate-limited'))).toHaveLength(3);
     expect(secured.store.writes).toHaveLength(2);
   });
 

@@ -276,7 +276,7 @@ describe('write checkers', () => {
       rejectedBy({
         writes: [failed(1, 'unknown', fields)],
         reads: [read(2_000, 1)],
-        rejections: [{ value: 'v1', code: 'lease-over', applied, sentAt }],
+        rejections: [{ value: 'v1', code: 'ttl-expired', applied, sentAt }],
       });
     expect(check(1_500)).toEqual(['applied field']);
     expect(check(3_000, { condition: 'absent' })).toEqual(['applied field']);

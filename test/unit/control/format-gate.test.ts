@@ -50,7 +50,7 @@ describe('a new data format', () => {
 
   it('is required by requests that write it', () => {
     expect(() => requireDataFormat({ formatVersion: current }, next)).toThrow(
-      expect.objectContaining({ code: 'not-enabled' }),
+      expect.objectContaining({ code: 'upgrade-not-finalized' }),
     );
     expect(() => requireDataFormat({ formatVersion: next }, next)).not.toThrow();
   });
