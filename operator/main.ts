@@ -137,7 +137,7 @@ async function runLocally(
     },
     wake: () => ticks.wake(),
     stop: (reason) => {
-      page.tell('Warning', 'Stopped', reason);
+      page.tell('Warning', 'ControllerHalted', reason);
       // The process keeps running, so that its status can report the problem to an administrator.
       logger.error('the controller does nothing more', { reason });
     },

@@ -20,7 +20,7 @@ export interface BackupCommandOptions extends ControllerOptions {
 
 interface Progress {
   id: string;
-  phase: 'Running' | 'Checking' | 'Good' | 'Partial' | 'Failed';
+  phase: 'Running' | 'Verifying' | 'Completed' | 'Partial' | 'Failed';
   reason: string;
   markMs: number | null;
   endedAtMs: number;
@@ -50,7 +50,7 @@ export async function backup(options: BackupCommandOptions): Promise<Ending> {
   const { id, phase, reason, markMs, bytes } = ended;
   if (options.output === 'json') await writeJson(ended);
   else if (phase !== 'Failed') await writeData(`${id}\n`);
-  if (phase === 'Good') {
+  if (phase === 'Completed') {
     say(
       `good: the store as it was at ${new Date(markMs ?? 0).toISOString()}, ${(bytes / 1e6).toFixed(1)} MB`,
     );
@@ -123,7 +123,9 @@ async function follow(controller: string, begun: Progress): Promise<Progress> {
 function tell({ phase, archived, partitions }: Progress): void {
   if (!process.stderr.isTTY) return;
   const text = phase === 'Running' ? `${archived} of ${partitions} partitions` : phase.toLowerCase();
-  process.stderr.write(`\r\u001b[Kkvorum: ${text}${phase === 'Running' || phase === 'Checking' ? '' : '\n'}`);
+  process.stderr.write(
+    `\r\u001b[Kkvorum: ${text}${phase === 'Running' || phase === 'Verifying' ? '' : '\n'}`,
+  );
 }
 
 async function ask<Answer>(url: string, body?: object, credentials = {}): Promise<Answer> {

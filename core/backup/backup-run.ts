@@ -2,11 +2,11 @@
  * Controller-side state machine for one full backup. It assigns partitions to workers, takes the consistent
  * cut and decides the outcome. It performs no I/O: the caller sends its commands and delivers the reports.
  *
- *   archiving --all rows written--> taking cut --cut--> finishing --written up to cut--> publishing --> Good
+ *   archiving --all rows written--> taking cut --cut--> finishing --written up to cut--> publishing --> Completed
  *       ^                               |                   |                                     \--> Partial
  *       +-- worker disconnects, or its log has a gap -------+           deadline, publish error: --> Failed
  *
- * `Good`, `Partial` and `Failed` are final. Late reports are ignored, and the next backup starts from
+ * `Completed`, `Partial` and `Failed` are final. Late reports are ignored, and the next backup starts from
  * scratch.
  */
 import type { WorkerId } from '../ring/ring-record.js';
@@ -46,7 +46,7 @@ export interface BackupRunOptions {
   mark: MarkTaker;
 }
 
-export type BackupPhase = 'Running' | 'Checking' | 'Good' | 'Partial' | 'Failed';
+export type BackupPhase = 'Running' | 'Verifying' | 'Completed' | 'Partial' | 'Failed';
 
 export interface BackupProgress {
   id: string;
@@ -256,7 +256,7 @@ export class BackupRun {
     const { run, target, folder, id } = this.options;
     const publisher = [...this.involved].find((worker) => facts.workers.get(worker)?.connected === true);
     if (publisher === undefined) return;
-    this.phase = 'Checking';
+    this.phase = 'Verifying';
     this.publisher = publisher;
     this.manifest = this.manifestOf(wallMs, facts);
     const manifest = encodeManifest(this.manifest);
@@ -340,7 +340,7 @@ export class BackupRun {
   private published(worker: WorkerId, reason: string, wallMs: number): void {
     if (this.publisher !== worker || this.manifest === null) return;
     if (reason !== '') this.end('Failed', reason, wallMs);
-    else if (this.manifest.outcome === 'good') this.end('Good', '', wallMs);
+    else if (this.manifest.outcome === 'good') this.end('Completed', '', wallMs);
     else this.end('Partial', this.manifest.reason, wallMs);
   }
 

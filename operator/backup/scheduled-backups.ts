@@ -72,7 +72,7 @@ export class ScheduledBackups {
   private ended(progress: BackupProgress | null): void {
     if (progress?.endedAtMs === 0) return;
     this.begun = '';
-    this.survey(progress?.phase === 'Good' ? this.schedule.keep : null);
+    this.survey(progress?.phase === 'Completed' ? this.schedule.keep : null);
   }
 
   private survey(keep: Keep | null): void {

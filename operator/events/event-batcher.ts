@@ -36,9 +36,9 @@ export class EventBatcher {
     const awayMs = Number(fields.awayMs ?? 0);
     switch (message) {
       case 'worker lost':
-        return this.tell('Warning', 'WorkerLost', `${worker} is lost: ${String(fields.evidence)}`);
+        return this.tell('Warning', 'WorkerUnreachable', `${worker} is lost: ${String(fields.evidence)}`);
       case 'worker back':
-        return this.tell('Normal', 'WorkerBack', `${worker} is back after ${durationText(awayMs)}`);
+        return this.tell('Normal', 'WorkerRecovered', `${worker} is back after ${durationText(awayMs)}`);
       case 'ring created':
         return this.tell('Normal', 'RingCreated', 'The ring was created');
       case 'partitions without quorum': {
@@ -106,7 +106,7 @@ export class EventBatcher {
       case 'copy': {
         const why = [...reasons].join(', ');
         const to = [...workers].join(', ');
-        return this.tell('Normal', 'CopyBegun', `Copies of ${partitions} go to ${to}: ${why}`);
+        return this.tell('Normal', 'ReplicaRebuildStarted', `Copies of ${partitions} go to ${to}: ${why}`);
       }
       default:
     }

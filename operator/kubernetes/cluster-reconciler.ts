@@ -308,11 +308,15 @@ export class ClusterReconciler {
       const outcome = await this.actions.grow(growth);
       const { claim, from, to } = growth;
       if (outcome.type === 'done') {
-        this.options.events.tell('Normal', 'VolumeGrows', `The volume ${claim} grows from ${from} to ${to}`);
+        this.options.events.tell(
+          'Normal',
+          'VolumeExpanding',
+          `The volume ${claim} grows from ${from} to ${to}`,
+        );
       } else if (outcome.type === 'later') fine = false;
       else {
         if (refused?.reason !== outcome.reason) {
-          this.options.events.tell('Warning', 'VolumeCannotGrow', `${claim}: ${outcome.reason}`);
+          this.options.events.tell('Warning', 'VolumeExpansionFailed', `${claim}: ${outcome.reason}`);
         }
         this.refusedGrowth.set(claim, { to, at: now, reason: outcome.reason });
       }
@@ -332,7 +336,7 @@ export class ClusterReconciler {
     }
     if (this.refusedObjects.get(what) !== outcome.reason) {
       this.options.warn('the API server refuses', { what, reason: outcome.reason });
-      this.options.events.tell('Warning', 'Refused', `${what}: ${outcome.reason}`);
+      this.options.events.tell('Warning', 'APIRequestRejected', `${what}: ${outcome.reason}`);
     }
     this.refusedObjects.set(what, outcome.reason);
     return false;

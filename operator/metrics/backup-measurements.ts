@@ -75,13 +75,13 @@ export class BackupMeasurements {
    * @param affectsHealth - False for a backup to another location than the configured target.
    */
   over({ phase, reason, markMs, bytes, endedAtMs }: BackupProgress, affectsHealth = true): void {
-    if (phase === 'Good') this.ended.good += 1;
+    if (phase === 'Completed') this.ended.good += 1;
     else if (phase === 'Partial') this.ended.partial += 1;
     else this.ended.failed += 1;
     if (!affectsHealth) return;
     const cause = reason || 'No reason was reported.';
-    this.failure = phase === 'Good' ? '' : phase === 'Partial' ? `It is partial (${cause}).` : cause;
-    if (phase !== 'Good') return;
+    this.failure = phase === 'Completed' ? '' : phase === 'Partial' ? `It is partial (${cause}).` : cause;
+    if (phase !== 'Completed') return;
     this.lastGoodEndedAtMs = endedAtMs;
     this.areLost = false;
     this.setLastGood(markMs ?? 0, bytes);

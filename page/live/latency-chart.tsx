@@ -15,7 +15,7 @@ const top = 16;
 const bottom = 132;
 const strip = { top: 146, bottom: 172 };
 const minuteStep = 2;
-const marked = new Set(['Failover', 'WorkerLost', 'QuorumLost']);
+const marked = new Set(['Failover', 'WorkerUnreachable', 'QuorumLost']);
 /** Number of most recent completed slots from which the summary figures are computed. */
 const figureSlots = 3;
 

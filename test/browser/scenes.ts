@@ -88,7 +88,7 @@ function slotsUntil(at: number): LatencySlot[] {
 function eventsUntil(at: number): EventSnapshot[] {
   const texts: [string, EventSnapshot['severity'], string][] = [
     ['ControllerStarted', 'info', 'controller-75f68cd4 started'],
-    ['WorkerLost', 'warning', 'worker-2 is lost: connection refused'],
+    ['WorkerUnreachable', 'warning', 'worker-2 is lost: connection refused'],
     ['Failover', 'warning', '36 partitions got another primary within 1,084 ms'],
     ['Replicated', 'info', 'All 64 partitions are fully replicated, after 6.4 s'],
   ];

@@ -149,7 +149,7 @@ const procedures: Record<LocalProcedure, () => Promise<void>> = {
     await host.run(inlineCode('npx kvorum status'));
     const listed: unknown = JSON.parse(await host.run(inlineCode('curl localhost:7400/v1/backups')));
     expect(listed).toMatchObject({
-      recent: expect.arrayContaining([expect.objectContaining({ phase: 'Good' })]),
+      recent: expect.arrayContaining([expect.objectContaining({ phase: 'Completed' })]),
     });
   },
 

@@ -150,7 +150,7 @@ export class ClusterWithApi {
     const begun = backups?.begin({ target: { folder }, withinMs: 60_000, keepUntilMs: 0 });
     if (begun === undefined || 'refused' in begun) throw new Error(begun?.refused ?? 'there is no operator');
     await eventually('a good backup', () =>
-      Promise.resolve(backups?.progress(begun.id)?.phase === 'Good' || undefined),
+      Promise.resolve(backups?.progress(begun.id)?.phase === 'Completed' || undefined),
     );
   }
 

@@ -78,7 +78,7 @@ async function backUp(cluster: ProcessCluster): Promise<void> {
     const reply = await fetch(`${cluster.controller}/v1/backups`, request);
     return ((await reply.json()) as { id?: string }).id;
   });
-  for (let phase = ''; phase !== 'Good';) {
+  for (let phase = ''; phase !== 'Completed';) {
     await write(cluster, 'load', phase);
     ({ phase } = (await (await fetch(`${cluster.controller}/v1/backups/${id}`)).json()) as { phase: string });
     if (phase === 'Failed' || phase === 'Partial') throw new Error(`the backup is ${phase}`);

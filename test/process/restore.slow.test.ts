@@ -151,7 +151,7 @@ describe('restore after total cluster loss', () => {
     await eventually('a backup', async () => {
       const reply = await fetch(`${lost.controller}/v1/backups`);
       const { recent } = (await reply.json()) as { recent: { phase: string }[] };
-      return recent.some(({ phase }) => phase === 'Good') ? true : undefined;
+      return recent.some(({ phase }) => phase === 'Completed') ? true : undefined;
     });
     const witness = new CutWitness(urls);
     witness.start();

@@ -99,14 +99,14 @@ export function accessStatus(object: ApiObject, facts: AccessFacts): AccessStatu
 }
 
 function readinessOf(name: string, { mode, fault, enforced }: AccessFacts) {
-  if (fault !== '') return { status: 'False', reason: 'Refused', message: `It allows nothing: ${fault}` };
+  if (fault !== '') return { status: 'False', reason: 'InvalidSpec', message: `It allows nothing: ${fault}` };
   if (mode === 'open') {
     const message = 'Everybody may do everything, while clients.auth of the KvorumCluster is open';
-    return { status: 'True', reason: 'Open', message };
+    return { status: 'True', reason: 'AuthDisabled', message };
   }
   if (!enforced.isWhole)
-    return { status: 'False', reason: 'Spreading', message: `${enforced.text} workers go by ${name}` };
+    return { status: 'False', reason: 'Propagating', message: `${enforced.text} workers go by ${name}` };
   if (mode === 'enforce') return { status: 'True', reason: 'Enforced', message: 'All workers go by it' };
   const message = 'Nobody is refused yet, while clients.auth of the KvorumCluster is observe';
-  return { status: 'True', reason: 'Observed', message };
+  return { status: 'True', reason: 'PermissiveMode', message };
 }

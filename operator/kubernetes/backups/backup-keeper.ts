@@ -97,9 +97,10 @@ export class BackupKeeper {
     const status =
       progress === null ? failedStatus(backup, forgotten, wall) : statusOf(progress, backup.status, wall);
     if (!(await this.write(backup, status)) || status.phase === phase || this.told.has(backup.uid)) return;
-    if (status.phase !== 'Checking') this.told.add(backup.uid);
+    if (status.phase !== 'Verifying') this.told.add(backup.uid);
     const { message = '' } = status;
-    if (status.phase === 'Good') tell('Normal', 'BackupGood', `${backup.name} is good: ${status.size ?? ''}`);
+    if (status.phase === 'Completed')
+      tell('Normal', 'BackupCompleted', `${backup.name} is good: ${status.size ?? ''}`);
     else if (status.phase === 'Partial' || status.phase === 'Failed')
       tell('Warning', `Backup${status.phase}`, `${backup.name}: ${message}`);
   }
@@ -118,7 +119,7 @@ export class BackupKeeper {
       await this.write(backup, { phase: 'Pending', message: begun.refused });
       return;
     }
-    tell('Normal', 'BackupBegun', `${backup.name} is being made`);
+    tell('Normal', 'BackupStarted', `${backup.name} is being made`);
     const progress = running.progress(begun.id);
     // If this write fails, the object stays pending and is started again, which at worst creates an extra
     // backup.
@@ -168,7 +169,7 @@ export class BackupKeeper {
   private tidy(schedules: KvorumBackupSchedule[], own: KvorumBackup[], running: Backups): void {
     const { timers, warn } = this.options;
     const target = this.options.target();
-    const good = own.filter(({ status }) => status.phase === 'Good');
+    const good = own.filter(({ status }) => status.phase === 'Completed');
     good.sort((a, b) => b.createdAtMs - a.createdAtMs || (a.name < b.name ? 1 : -1));
     const state = JSON.stringify([target, good[0]?.uid]);
     if (target === null || this.surveyed === state) return;

@@ -8,8 +8,8 @@ import { checkedStatus, fieldsOf } from '../objects/untrusted-fields.js';
 import type { Fields } from '../objects/untrusted-fields.js';
 import { isBroughtBack } from '../objects/velero.js';
 
-/** Phase of a KvorumBackup. `Good`, `Partial` and `Failed` are terminal. */
-export type BackupObjectPhase = 'Pending' | 'Running' | 'Checking' | 'Good' | 'Partial' | 'Failed';
+/** Phase of a KvorumBackup. `Completed`, `Partial` and `Failed` are terminal. */
+export type BackupObjectPhase = 'Pending' | 'Running' | 'Verifying' | 'Completed' | 'Partial' | 'Failed';
 
 export interface BackupStatus {
   phase: BackupObjectPhase;
@@ -84,8 +84,19 @@ export function parseBackup(object: ApiObject): KvorumBackup {
     keepUntilMs: Number.isNaN(keepUntilMs) ? 0 : keepUntilMs,
     schedule: object.metadata?.labels?.[scheduleLabel] ?? '',
     isBroughtBack: isBroughtBack(object),
-    status: checkedStatus(status, { strings: ['phase', 'message', 'id', 'size'] }),
+    status: withCurrentPhase(checkedStatus(status, { strings: ['phase', 'message', 'id', 'size'] })),
   };
+}
+
+/** Phase names that release 0.2.0 stored in the status, with their current names. */
+const renamedPhases = new Map<unknown, BackupObjectPhase>([
+  ['Checking', 'Verifying'],
+  ['Good', 'Completed'],
+]);
+
+function withCurrentPhase(status: Fields): Partial<BackupStatus> {
+  const phase = renamedPhases.get(status.phase);
+  return phase === undefined ? status : { ...status, phase };
 }
 
 export function parseSchedule(object: ApiObject): KvorumBackupSchedule {
@@ -139,5 +150,5 @@ function durationOf(text: string): number {
 
 /** Whether the backup is in a terminal phase. */
 export function isOver({ status }: KvorumBackup): boolean {
-  return status.phase === 'Good' || status.phase === 'Partial' || status.phase === 'Failed';
+  return status.phase === 'Completed' || status.phase === 'Partial' || status.phase === 'Failed';
 }

@@ -103,9 +103,9 @@ export function statusOf(
     ...{ startedAt: timeText(begunAtMs), endedAt: timeText(endedAtMs) },
     progress: `${archived}/${partitions}`,
     size: `${(bytes / 1e6).toFixed(1)} MB`,
-    // `Complete`: all partitions are included at one consistent cut. `Checked`: it was read back from the
+    // `Complete`: all partitions are included at one consistent cut. `Verified`: it was read back from the
     // target.
-    conditions: [condition('Complete', phase === 'Good'), condition('Checked', phase !== 'Failed')],
+    conditions: [condition('Complete', phase === 'Completed'), condition('Verified', phase !== 'Failed')],
   };
 }
 

@@ -104,7 +104,7 @@ export class TestRestores {
     const body = testRestoreJob(cluster, { name, backup: newest.status.id ?? '', target, identity });
     const path = collectionPath('jobs', namespace);
     const reply = await transport.request({ method: 'POST', path, query: { fieldManager }, body });
-    if (reply.type === 'done') tell('Normal', 'TestRestoreBegun', `${newest.name} is restored to try it`);
+    if (reply.type === 'done') tell('Normal', 'TestRestoreStarted', `${newest.name} is restored to try it`);
     else warn('no test restore', { reason: explain(reply) });
   }
 
@@ -167,7 +167,7 @@ function jobName({ name }: Pick<KvorumBackupSchedule, 'name'>): string {
 }
 
 function newestGood(backups: readonly KvorumBackup[]): KvorumBackup | undefined {
-  const good = backups.filter(({ status }) => status.phase === 'Good' && (status.id ?? '') !== '');
+  const good = backups.filter(({ status }) => status.phase === 'Completed' && (status.id ?? '') !== '');
   return good.sort((a, b) => ((a.status.id ?? '') < (b.status.id ?? '') ? 1 : -1))[0];
 }
 

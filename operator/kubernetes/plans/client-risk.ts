@@ -14,7 +14,7 @@ export function clientRisk({
   if (certificateProblem !== '') return { reason: 'NoCertificate', message: certificateProblem };
   if (auth !== 'enforce') {
     return {
-      reason: 'ClientsOpen',
+      reason: 'ClientAuthNotEnforced',
       message: `Whoever reaches the store may read and write all keys: spec.clients.auth is ${auth}. ${howTo}`,
     };
   }
@@ -25,5 +25,5 @@ export function clientRisk({
   }
   if (tls === 'required') return null;
   const message = `Tokens and values can cross the network in plain: spec.clients.tls is ${tls}. ${howTo}`;
-  return { reason: 'ClientsInPlain', message };
+  return { reason: 'ClientTLSNotRequired', message };
 }

@@ -78,14 +78,14 @@ export function statusText(facts: StatusFacts): StatusText {
       condition(
         'Degraded',
         trouble !== null,
-        trouble?.reason ?? 'AllWell',
+        trouble?.reason ?? 'Healthy',
         trouble?.message ?? 'Nothing is wrong',
       ),
       replication(facts),
       condition(
         'UpgradeInProgress',
         upgrading,
-        upgrading ? (rollout.stuck ? 'Stopped' : 'RollingOut') : 'UpToDate',
+        upgrading ? (rollout.stuck ? 'UpgradeStalled' : 'RollingOut') : 'UpToDate',
         upgrading ? upgradeSentence(facts) : 'All workers have the newest settings',
       ),
       security(observation),
@@ -100,15 +100,20 @@ function phaseTextOf(facts: StatusFacts): PhaseText {
   const counts = toldCounts(controller);
   const [problem] = cluster.problems;
   if (problem !== undefined)
-    return { phase: 'Refused', reason: 'Refused', message: problem, progresses: false };
+    return { phase: 'InvalidSpec', reason: 'InvalidSpec', message: problem, progresses: false };
   if (observation.keyProblem !== '' && (observation.statefulSet === null || controller === null))
     return { phase: 'Blocked', reason: 'NoClusterKey', message: noKeyText(observation), progresses: false };
   if (controller === null) return going('Starting', 'Starting', 'the controller to start');
   if (controller.stopped !== '') {
-    return { phase: 'Stopped', reason: 'Stopped', message: controller.stopped, progresses: false };
+    return {
+      phase: 'ControllerHalted',
+      reason: 'ControllerHalted',
+      message: controller.stopped,
+      progresses: false,
+    };
   }
   const failure = restoreFailure(observation);
-  if (failure !== null) return { phase: 'Restore failed', ...failure, progresses: false };
+  if (failure !== null) return { phase: 'RestoreFailed', ...failure, progresses: false };
   if (controller.ring === null || counts === undefined || counts.total === 0) return creating(facts);
   if (counts.withoutQuorum > 0) {
     const first = controller.ring.partitions.every(({ epoch }) => epoch === 0);
@@ -117,8 +122,8 @@ function phaseTextOf(facts: StatusFacts): PhaseText {
   }
   if (rollout.stuck) {
     return {
-      phase: 'Upgrade stopped',
-      reason: 'UpgradeStopped',
+      phase: 'UpgradeStalled',
+      reason: 'UpgradeStalled',
       message: rollout.awaited,
       progresses: false,
     };
@@ -130,7 +135,7 @@ function phaseTextOf(facts: StatusFacts): PhaseText {
   const awaited = view.workers.filter(({ ordinal, podReady }) => ordinal < scale.wanted && !podReady);
   if (view.workers.length < scale.wanted || awaited.some((worker) => isComing(worker, observation.wallMs))) {
     const missing = missingWorkers(facts);
-    return going('Scaling up', 'ScalingUp', `${missing} to become ready`);
+    return going('ScalingUp', 'ScalingUp', `${missing} to become ready`);
   }
   if (counts.underReplicated > 0) return going('Repairing', 'Repairing', controller.status.awaited);
   if (counts.moving > 0) return going('Balancing', 'Balancing', `${counts.moving} partitions to move`);
@@ -142,7 +147,7 @@ function phaseTextOf(facts: StatusFacts): PhaseText {
   const copies = counts.fewCopies > 0 ? `, but ${fewCopiesText(controller.ring)}` : ' and fully replicated';
   return {
     phase,
-    reason: 'Settled',
+    reason: 'Reconciled',
     message: `All ${counts.total} partitions are served${copies}`,
     progresses: false,
   };
@@ -242,7 +247,12 @@ function availability({ observation }: StatusFacts): StatusCondition {
   if (controller.ring === null || counts === undefined || counts.total === 0) {
     const message =
       controller.stopped === '' ? `Waiting for ${controller.status.awaited}` : controller.stopped;
-    return { type, status: 'False', reason: controller.stopped === '' ? 'NoRing' : 'Stopped', message };
+    return {
+      type,
+      status: 'False',
+      reason: controller.stopped === '' ? 'NoRing' : 'ControllerHalted',
+      message,
+    };
   }
   if (counts.withoutQuorum > 0) {
     const message =
@@ -250,7 +260,12 @@ function availability({ observation }: StatusFacts): StatusCondition {
       `waiting for ${controller.status.awaited}`;
     return { type, status: 'False', reason: 'PartitionsWithoutQuorum', message };
   }
-  return { type, status: 'True', reason: 'AllServed', message: `All ${counts.total} partitions are served` };
+  return {
+    type,
+    status: 'True',
+    reason: 'AllPartitionsAvailable',
+    message: `All ${counts.total} partitions are served`,
+  };
 }
 
 function replication({ observation }: StatusFacts): StatusCondition {
@@ -266,7 +281,7 @@ function replication({ observation }: StatusFacts): StatusCondition {
   return {
     type,
     status: full ? 'True' : 'False',
-    reason: full ? 'AllLevel' : total === 0 ? 'NoRing' : 'UnderReplicated',
+    reason: full ? 'AllReplicasInSync' : total === 0 ? 'NoRing' : 'UnderReplicated',
     message,
   };
 }
@@ -282,12 +297,15 @@ function security(observation: Observation): StatusCondition {
   const plaintext = pods.filter(({ spec }) => !requiresClusterKey(spec)).length;
   if (plaintext > 0) {
     const workers = `${plaintext} of ${pods.length} workers`;
-    return open('PlaintextPeers', `${workers} accept peers without the cluster key until they are replaced`);
+    return open(
+      'InsecurePeersAllowed',
+      `${workers} accept peers without the cluster key until they are replaced`,
+    );
   }
   const risky = clientRisk(observation);
   if (risky !== null) return open(risky.reason, risky.message);
   const message = 'Workers take who has the cluster key, and clients with a token, by TLS';
-  return { type: 'Secured', status: 'True', reason: 'Closed', message };
+  return { type: 'Secured', status: 'True', reason: 'AuthAndTLSEnforced', message };
 }
 
 /**
@@ -298,7 +316,13 @@ function backups({ cluster, backup: { state, text } }: Observation): StatusCondi
     const message = 'No backups are made: spec.backup.target is not set';
     return { type: 'BackupHealthy', status: 'False', reason: 'NoBackup', message };
   }
-  const reasons = { good: 'Good', late: 'Late', failed: 'Failed', none: 'NoBackup', unknown: 'NotKnownYet' };
+  const reasons = {
+    good: 'Completed',
+    late: 'Overdue',
+    failed: 'Failed',
+    none: 'NoBackup',
+    unknown: 'Unknown',
+  };
   const status = state === 'good' ? 'True' : state === 'unknown' ? 'Unknown' : 'False';
   return { type: 'BackupHealthy', status, reason: reasons[state], message: text };
 }
@@ -308,17 +332,18 @@ function troubleOf(facts: StatusFacts): { reason: string; message: string } | nu
   const { observation, view, rollout, refusals } = facts;
   const { cluster, controller } = observation;
   const [problem] = cluster.problems;
-  if (problem !== undefined) return { reason: 'SpecRefused', message: problem };
+  if (problem !== undefined) return { reason: 'InvalidSpec', message: problem };
   if (observation.keyProblem !== '') return { reason: 'NoClusterKey', message: noKeyText(observation) };
   if (controller !== null && controller.stopped !== '')
-    return { reason: 'Stopped', message: controller.stopped };
+    return { reason: 'ControllerHalted', message: controller.stopped };
   const failure = restoreFailure(observation);
   if (failure !== null) return failure;
-  if (rollout.stuck) return { reason: 'UpgradeStopped', message: rollout.awaited };
+  if (rollout.stuck) return { reason: 'UpgradeStalled', message: rollout.awaited };
   const isLost = (known: WorkerView) =>
     known.worker?.state === 'lost' && !isComing(known, observation.wallMs);
   const lost = view.workers.filter(isLost).map(({ id }) => id);
-  if (lost.length > 0) return { reason: 'WorkersLost', message: `${lost.join(', ')} cannot be reached` };
+  if (lost.length > 0)
+    return { reason: 'WorkersUnreachable', message: `${lost.join(', ')} cannot be reached` };
   const broken = brokenWorkers(facts);
   if (broken[0] !== undefined) return { reason: 'PodsNotReady', message: broken.join('; ') };
   const { certificateProblem } = observation;
@@ -339,11 +364,11 @@ function troubleOf(facts: StatusFacts): { reason: string; message: string } | nu
     const remedy = 'Their previous values stay in effect. Apply the manifest or run helm upgrade again';
     return { reason: 'FieldsPruned', message: `An outdated CRD removed these fields: ${fields}. ${remedy}` };
   }
-  if (refusals[0] !== undefined) return { reason: 'Refused', message: refusals.join('; ') };
+  if (refusals[0] !== undefined) return { reason: 'APIRequestRejected', message: refusals.join('; ') };
   if (counts !== undefined && counts.fewCopies > 0 && controller?.ring) {
     const remedy = 'Three copies take three workers, and a replicationFactor of 3 or none';
     return {
-      reason: 'FewCopies',
+      reason: 'LowReplicationFactor',
       message: `All is as asked for, but ${fewCopiesText(controller.ring)}. ${remedy}`,
     };
   }

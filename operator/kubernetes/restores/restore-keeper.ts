@@ -92,7 +92,7 @@ export class RestoreKeeper {
     running.begin(wish, progressIn(restore));
     const isNew = status.startedAt === undefined;
     const what = isDryRun ? 'it is looked what would come back' : 'keys are being brought back';
-    if (isNew) this.options.tell('Normal', 'KeyRestoreBegun', `${name}: ${what}`);
+    if (isNew) this.options.tell('Normal', 'KeyRestoreStarted', `${name}: ${what}`);
     await this.follow(restore, running);
   }
 

@@ -50,10 +50,10 @@ export async function backUp(kubernetes: Kubernetes, name: string): Promise<void
       name,
     );
     const told = `${status?.phase ?? 'no status'}: ${status?.message ?? ''}`;
-    if (['Good', 'Partial', 'Failed'].includes(status?.phase ?? '')) return told;
+    if (['Completed', 'Partial', 'Failed'].includes(status?.phase ?? '')) return told;
     throw new Error(told);
   });
-  if (!phase.startsWith('Good')) throw new Error(`the backup is ${phase}`);
+  if (!phase.startsWith('Completed')) throw new Error(`the backup is ${phase}`);
 }
 
 async function apply(kubernetes: Kubernetes, object: object): Promise<void> {

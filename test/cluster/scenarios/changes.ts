@@ -123,8 +123,8 @@ export async function earlierRelease(trial: Trial): Promise<void> {
         problems.push(...outcome.problems);
         remarks.push(...outcome.remarks.map((remark) => `${step.to}: ${remark}`));
         // The load generator needs anonymous plaintext access. Any other reason indicates a problem with peers.
-        await waitFor(`${step.to}: Secured has the reason ClientsOpen`, rolloutMsMax, async () =>
-          (await kubernetes.condition('Secured'))?.reason === 'ClientsOpen' ? true : undefined,
+        await waitFor(`${step.to}: Secured has the reason ClientAuthNotEnforced`, rolloutMsMax, async () =>
+          (await kubernetes.condition('Secured'))?.reason === 'ClientAuthNotEnforced' ? true : undefined,
         );
         await kubernetes.waitUntilReplicated(300_000);
       }
@@ -142,7 +142,7 @@ export function brokenUpgrade(trial: Trial): Promise<void> {
     await trial.helmUpgrade([], `${repository}:does-not-exist`);
     const message = await waitFor('a status that says so', 180_000, async () => {
       const found = await kubernetes.condition('Degraded');
-      return found?.status === 'True' && found.reason === 'UpgradeStopped' ? found.message : undefined;
+      return found?.status === 'True' && found.reason === 'UpgradeStalled' ? found.message : undefined;
     });
     await pause(10_000);
     const ready = (await kubernetes.pods('worker')).filter(isReady).length;

@@ -28,18 +28,18 @@ export function closing(trial: Trial): Promise<void> {
         return isOver ? true : undefined;
       });
     };
-    await reach('observe', 'optional', 'ClientsOpen');
+    await reach('observe', 'optional', 'ClientAuthNotEnforced');
     await waitFor('a client by TLS', spreadMsMax, async () => {
       await load.speak(`${release}.${namespace}`);
       return true;
     });
-    await reach('enforce', 'required', 'Closed');
+    await reach('enforce', 'required', 'AuthAndTLSEnforced');
     await kubernetes.kubectl(['delete', 'secret', `${release}-tls`]);
     await pause(certificateSpreadMs);
     await changeClusterKey(kubernetes);
-    await reach('observe', 'optional', 'ClientsOpen');
+    await reach('observe', 'optional', 'ClientAuthNotEnforced');
     await load.speak();
-    await reach('open', 'none', 'ClientsOpen');
+    await reach('open', 'none', 'ClientAuthNotEnforced');
     return { harmedAt };
   });
 }

@@ -77,7 +77,7 @@ it('ignores KvorumAccess objects when authentication is disabled', async () => {
   allow(cluster, 'carts');
   await cluster.time.run(spreadMs);
   expect(enforced(cluster)).toMatchObject({ mode: 'open', grants: [], issuers: [] });
-  expect(told(cluster, 'carts')).toMatchObject({ ready: 'True', reason: 'Open' });
+  expect(told(cluster, 'carts')).toMatchObject({ ready: 'True', reason: 'AuthDisabled' });
 });
 
 it('sends grants and only the public signing keys to all workers, and reports it in the status', async () => {
@@ -113,7 +113,7 @@ it('rejects an invalid object, reports it in its status, and enforces the others
   allow(cluster, 'broken', { rules: [{ keys: ['a*b'], verbs: ['read'] }] });
   await cluster.time.run(spreadMs);
   expect(names(cluster)).toEqual(['carts']);
-  expect(told(cluster, 'broken')).toMatchObject({ enforcedBy: '', ready: 'False', reason: 'Refused' });
+  expect(told(cluster, 'broken')).toMatchObject({ enforcedBy: '', ready: 'False', reason: 'InvalidSpec' });
   expect(told(cluster, 'broken').message).toContain('"a*b" in spec.rules[0].keys has a *');
 });
 
@@ -122,7 +122,7 @@ it('names an ambiguous object in the policy, for workers to report, until it is 
   allow(cluster, 'teams', { rules: [{ keys: ['{namespace}-*'], verbs: ['read'] }] });
   allow(cluster, 'revoked', { subjects: [] });
   await cluster.time.run(spreadMs);
-  expect(told(cluster, 'teams')).toMatchObject({ ready: 'False', reason: 'Refused' });
+  expect(told(cluster, 'teams')).toMatchObject({ ready: 'False', reason: 'InvalidSpec' });
   expect(told(cluster, 'revoked')).toMatchObject({ ready: 'True', reason: 'Enforced' });
   expect(enforced(cluster)).toMatchObject({
     grants: [{ name: 'revoked', subjects: [] }],

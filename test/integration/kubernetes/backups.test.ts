@@ -117,6 +117,14 @@ function create(
   expect(api.handle({ method: 'POST', path, query: {}, body }).status).toBe(201);
 }
 
+/** Creates a KvorumBackup that already has a status, as if a previous operator had processed it. */
+function createWithStatus(name: string, status: object, schedule = ''): void {
+  create('KvorumBackup', name, {}, schedule === '' ? {} : { 'kvorum.dev/schedule': schedule });
+  const path = `/${group}/namespaces/default/kvorumbackups/${name}/status`;
+  const contentType = 'application/merge-patch+json';
+  expect(api.handle({ method: 'PATCH', path, query: {}, body: { status }, contentType }).status).toBe(200);
+}
+
 const statusOf = (name: string) =>
   api.find(`${group}/kvorumbackups`, name)?.status as BackupStatus | undefined;
 const names = () => api.all(`${group}/kvorumbackups`).map(({ metadata }) => metadata.name);
@@ -135,15 +143,15 @@ describe('KvorumBackup', () => {
       { target: place, withinMs: 2 * hourMs, keepUntilMs: Date.parse('2027-03-01T00:00:00Z') },
     ]);
     expect(statusOf('one')).toMatchObject({ progress: '3/8', size: '1.0 MB' });
-    backups.end('Good');
-    await reached(() => statusOf('one')?.phase === 'Good');
+    backups.end('Completed');
+    await reached(() => statusOf('one')?.phase === 'Completed');
     expect(statusOf('one')).toMatchObject({ instant: '2026-01-01T00:00:00Z', progress: '8/8' });
     expect(statusOf('one')?.conditions.map(({ type, status }) => `${type} ${status}`)).toEqual([
       'Complete True',
-      'Checked True',
+      'Verified True',
     ]);
     await reached(() => told.length > 1);
-    expect(told).toEqual(['BackupBegun: one is being made', 'BackupGood: one is good: 1.0 MB']);
+    expect(told).toEqual(['BackupStarted: one is being made', 'BackupCompleted: one is good: 1.0 MB']);
   });
 
   it('waits for the previous backup, and starts even if that one fails', async () => {
@@ -167,6 +175,20 @@ describe('KvorumBackup', () => {
     create('KvorumBackup', 'b', {});
     startKeeper(new BackupsAtHand());
     await reached(() => statusOf('a')?.phase === 'Failed' && statusOf('b')?.phase === 'Running');
+  });
+
+  it.each([
+    ['Good', 'Good'],
+    ['Checking', 'Failed'],
+  ])('with the 0.2.0 phase %s is neither run again nor deleted, and ends as %s', async (phase, final) => {
+    create('KvorumBackupSchedule', 'nightly', { schedule: '0 3 * * *', keep: { daily: 2 } });
+    createWithStatus('old', { phase, id: '2025-1' }, 'nightly');
+    startKeeper();
+    await time.run(60_000);
+    expect(statusOf('old')?.phase).toBe(final);
+    expect(backups.wishes).toEqual([]);
+    // Retention is applied only if there is a successful backup.
+    expect(backups.surveys).toMatchObject([phase === 'Good' ? { daily: 2 } : null]);
   });
 
   it('is not run again when Velero restores the object without its status', async () => {
@@ -196,7 +218,7 @@ describe('KvorumBackupSchedule', () => {
     const [made] = api.all(`${group}/kvorumbackups`);
     expect(made?.metadata.labels).toMatchObject({ 'velero.io/exclude-from-backup': 'true' });
     await reached(() => statusOf('hourly-202601010017')?.phase === 'Running');
-    backups.end('Good');
+    backups.end('Completed');
     backups.expired = ['2026-1'];
     await reached(() => backups.surveys.length === 2);
     expect(backups.surveys.at(-1)).toMatchObject({ hourly: 2, daily: 0 });
@@ -215,7 +237,7 @@ describe('KvorumBackupSchedule', () => {
     create('KvorumBackupSchedule', 'invalid', { schedule: 'never', keep: { weekly: 3 } });
     startKeeper();
     await reached(() => statusOf('hourly-202601010001')?.phase === 'Running', hourMs);
-    backups.end('Good');
+    backups.end('Completed');
     await time.run(60_000);
     expect(backups.surveys).toMatchObject([null, { hourly: 24, weekly: 3, monthly: 12 }]);
     expect(measured.dueMs()).toBe(startOfTime + 1.1 * hourMs);
@@ -227,7 +249,7 @@ describe('KvorumBackupSchedule', () => {
     let canList = true;
     const keeper = startKeeper(backups, { forbidden: ({ method }) => method === 'GET' && !canList });
     await reached(() => statusOf('first')?.phase === 'Running');
-    backups.end('Good');
+    backups.end('Completed');
     await reached(() => backups.surveys.length === 2);
     keeper.stop();
     create('KvorumBackupSchedule', 'monthly', { schedule: '0 3 1 * *', keep: { monthly: 12 } });

@@ -70,7 +70,7 @@ describe('a new cluster', () => {
     expect(known.verify(new X509Certificate(believed(cluster)).publicKey)).toBe(true);
     for (const host of ['kv', 'kv.default', 'kv.default.svc', 'kv-worker-0.kv-worker.default', 'localhost'])
       expect([host, known.checkHost(host) !== undefined]).toEqual([host, true]);
-    expect(secured(cluster)).toMatchObject({ status: 'True', reason: 'Closed' });
+    expect(secured(cluster)).toMatchObject({ status: 'True', reason: 'AuthAndTLSEnforced' });
     expect(secretText(cluster, 'kv-tls', 'ca.crt')).toBe(believed(cluster));
   });
 
@@ -87,7 +87,7 @@ describe('a new cluster', () => {
     const cluster = await created({ clients: { auth: 'open', tls: 'none' } });
     await reached(cluster, () => tlsOf(cluster) === 'none');
     expect(ports(cluster)).toEqual([80]);
-    expect(secured(cluster)).toMatchObject({ status: 'False', reason: 'ClientsOpen' });
+    expect(secured(cluster)).toMatchObject({ status: 'False', reason: 'ClientAuthNotEnforced' });
   });
 });
 
@@ -98,7 +98,7 @@ it('an unsecured cluster reports its state, and can be secured step by step with
   cluster.patchSpec({ clients: { auth: 'enforce', tls: 'optional' } });
   await reached(
     cluster,
-    () => secured(cluster)?.reason === 'ClientsInPlain' && tlsOf(cluster) === 'optional',
+    () => secured(cluster)?.reason === 'ClientTLSNotRequired' && tlsOf(cluster) === 'optional',
   );
   cluster.patchSpec({ clients: { tls: 'required' } });
   await reached(cluster, () => secured(cluster)?.status === 'True' && tlsOf(cluster) === 'required');

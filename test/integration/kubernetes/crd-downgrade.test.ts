@@ -119,7 +119,7 @@ describe.each(Object.keys(permissions) as Permission[])('an operator that %s CRD
     await cluster.time.run(15_000);
 
     expect([...settings]).toEqual(['enforce required 1']);
-    expect(conditionOf(cluster, 'Degraded')?.reason).toBe(isWritten ? 'FieldsPruned' : 'AllWell');
+    expect(conditionOf(cluster, 'Degraded')?.reason).toBe(isWritten ? 'FieldsPruned' : 'Healthy');
     if (!isWritten) expect(clusterObject(cluster).spec).toMatchObject({ clients, backup });
     cluster.patchSpec({ clients: { ...clients, auth: 'observe' }, backup });
     await until(cluster, () => policyOf(cluster)?.mode === 'observe');

@@ -120,7 +120,7 @@ describe('a new cluster requires a token and TLS', () => {
     {
       when: 'the spec record cannot be written',
       faults: { forbidden: ({ body }) => (body as ApiObject | undefined)?.metadata?.name === 'kv-spec' },
-      degraded: 'Refused',
+      degraded: 'APIRequestRejected',
     },
     { when: 'an unrelated pod has the labels of a worker', arrange: stray('debug', {}) },
     {
@@ -147,7 +147,7 @@ describe.each([{}, { backup: '2026-12-18T03-17-02Z' }])('with restore %j, which 
     await cluster.time.run(20_000);
     expect(cluster.api.all(statefulSets)).toEqual([]);
     const message = expect.stringContaining('restore.target');
-    expect(cluster.status).toMatchObject({ phase: 'Refused', message });
+    expect(cluster.status).toMatchObject({ phase: 'InvalidSpec', message });
   });
 
   it('an existing cluster keeps running', async () => {

@@ -113,7 +113,7 @@ describe('operator', () => {
   it('halts the rollout of a broken image, and resumes with a corrected one', async () => {
     const { cluster, checker } = await created();
     cluster.patchSpec({ image: 'kvorum:broken' });
-    await reached(cluster, () => cluster.status.phase === 'Upgrade stopped');
+    await reached(cluster, () => cluster.status.phase === 'UpgradeStalled');
     expect(cluster.status.message).toMatch(
       /^kv-worker-\d does not work with the new settings: ImagePullBackOff/,
     );
@@ -130,7 +130,7 @@ describe('operator', () => {
   it('rolls back to the previous image', async () => {
     const { cluster, checker } = await created();
     cluster.patchSpec({ image: 'kvorum:broken' });
-    await reached(cluster, () => cluster.status.phase === 'Upgrade stopped');
+    await reached(cluster, () => cluster.status.phase === 'UpgradeStalled');
     cluster.patchSpec({ image: 'kvorum:1' });
     await reached(cluster, () => cluster.condition('Ready') === 'True');
     expect(new Set(images(cluster))).toEqual(new Set(['kvorum:1']));
@@ -215,7 +215,7 @@ describe('operator', () => {
     await reached(cluster, () => Object.keys(cluster.ring()?.members ?? {}).length === 4);
     await cluster.time.run(2_000);
     expect(alone).toEqual([]);
-    expect(events(cluster)).not.toContain('WorkerLost');
+    expect(events(cluster)).not.toContain('WorkerUnreachable');
     expect(checker.violations).toEqual([]);
   });
 
@@ -223,7 +223,7 @@ describe('operator', () => {
     const { cluster } = await created();
     cluster.patchSpec({ workers: 2 });
     await cluster.time.run(10_000);
-    expect(cluster.status.phase).toBe('Refused');
+    expect(cluster.status.phase).toBe('InvalidSpec');
     expect(cluster.pods()).toHaveLength(4);
   });
 

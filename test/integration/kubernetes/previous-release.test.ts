@@ -64,7 +64,7 @@ it('replaces workers that accept plaintext peers, and reports them until then', 
     cluster.api.update(pod, (copy) => (copy as typeof pod).spec?.containers?.[0]?.env?.push(variable));
   cluster.patchSpec({ image: 'kvorum:2' });
   cluster.startOperator();
-  await until(cluster, () => conditionOf(cluster, 'Secured')?.reason === 'PlaintextPeers');
+  await until(cluster, () => conditionOf(cluster, 'Secured')?.reason === 'InsecurePeersAllowed');
   await until(cluster, () => cluster.condition('Secured') === 'True', 240_000);
   expect(JSON.stringify(cluster.pods())).not.toContain(variable.name);
 });

@@ -52,7 +52,7 @@ describe('a field that the user removes under an older CRD stays removed', () =>
     cluster.startOperator();
     await until(cluster, () => !workerTemplate(cluster).includes('removed'));
     await cluster.time.run(60_000);
-    expect(conditionOf(cluster, 'Degraded')?.reason).toBe('AllWell');
+    expect(conditionOf(cluster, 'Degraded')?.reason).toBe('Healthy');
   });
 });
 

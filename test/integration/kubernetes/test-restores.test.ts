@@ -90,8 +90,12 @@ const backupStatus = (name: string) =>
 
 describe('a test restore', () => {
   it('restores the latest successful backup, reports the result, and repeats after a week', async () => {
-    createBackup('old', { phase: 'Good', id: '2026-01' });
-    createBackup('new', { phase: 'Good', id: '2026-02', conditions: [{ type: 'Complete', status: 'True' }] });
+    createBackup('old', { phase: 'Completed', id: '2026-01' });
+    createBackup('new', {
+      phase: 'Completed',
+      id: '2026-02',
+      conditions: [{ type: 'Complete', status: 'True' }],
+    });
     createBackup('bad', { phase: 'Partial', id: '2026-03' });
     const tests = started();
     await keep(tests, 60_000);
@@ -125,7 +129,7 @@ describe('a test restore', () => {
   });
 
   it('reports a failure, retries the next day, and eventually counts as overdue', async () => {
-    createBackup('one', { phase: 'Good', id: '2026-01' });
+    createBackup('one', { phase: 'Completed', id: '2026-01' });
     const tests = started();
     for (const report of [{ reason: 'p003 is missing' }, null]) {
       await keep(tests, 120_000);

@@ -29,7 +29,7 @@ it('tracks the state of daily backups through success, failure and delay', () =>
     state: 'late',
     text: 'There is no good backup, and another was due at 2026-01-02T02:24:00Z',
   });
-  measured.over(ended('Good', startMs + dayMs));
+  measured.over(ended('Completed', startMs + dayMs));
   expect(at(2)).toMatchObject({
     ...{ state: 'good', text: 'The newest good backup is of 2026-01-02T00:00:00Z' },
     ...{ lastGoodMs: startMs + dayMs, lastGoodBytes: 7, restorable: null },
@@ -41,7 +41,7 @@ it('tracks the state of daily backups through success, failure and delay', () =>
   });
   measured.over(ended('Partial', 0, 'partition 1 has no primary'));
   expect(at(2)).toMatchObject({ state: 'failed', text: expect.stringContaining('partial') as unknown });
-  measured.over(ended('Good', startMs + dayMs));
+  measured.over(ended('Completed', startMs + dayMs));
   expect(at(2).state).toBe('good');
   expect(at(2.2).state).toBe('late');
 });
@@ -62,7 +62,7 @@ it('reports what the target contains now, unless the listing predates the last b
   const backups = new BackupMeasurements();
   backups.hasTarget = true;
   const health = () => backupHealth({ backups, log: noLog }, startMs);
-  backups.over(ended('Good', startMs));
+  backups.over(ended('Completed', startMs));
   backups.found([], startMs - 1);
   expect(health().state).toBe('good');
   backups.lookFailure = 'AccessDenied';
@@ -73,7 +73,7 @@ it('reports what the target contains now, unless the listing predates the last b
     lastGoodMs: 0,
     text: expect.stringContaining('disappeared') as unknown,
   });
-  backups.over(ended('Good', startMs + 2));
+  backups.over(ended('Completed', startMs + 2));
   expect(health().state).toBe('good');
   backups.useTarget('another');
   expect(health()).toMatchObject({ state: 'unknown', lastGoodMs: 0 });
@@ -81,7 +81,7 @@ it('reports what the target contains now, unless the listing predates the last b
 
 it('is late when the latest restore point exceeds the objective', () => {
   const backups = new BackupMeasurements();
-  backups.over(ended('Good', startMs));
+  backups.over(ended('Completed', startMs));
   const log = Object.assign(new LogMeasurements(), { latestPointMs: startMs, problem: 'AccessDenied.' });
   log.wanted(startMs, 60_000);
   expect(backupHealth({ backups, log }, startMs + 60_000).state).toBe('good');

@@ -129,7 +129,7 @@ describe('backup source selection', () => {
 describe('a backup', () => {
   it('succeeds when every partition is stored up to the consistent cut', () => {
     const story = new Story();
-    expect(story.toItsEnd()).toBe('Good');
+    expect(story.toItsEnd()).toBe('Completed');
     expect(story.target.fault(partitionCount)).toBe('');
     expect(story.target.manifest).toMatchObject({ outcome: 'good', highestEpoch: 20, dataFormat: 2 });
   });
@@ -148,7 +148,7 @@ describe('a backup', () => {
         if (next(25) === 0) story.lose(worker.id);
         else story.work(worker);
       }
-      if (story.run.progress().phase !== 'Good') continue;
+      if (story.run.progress().phase !== 'Completed') continue;
       good += 1;
       expect([seed, story.target.fault(partitionCount)]).toEqual([seed, '']);
     }
@@ -157,11 +157,11 @@ describe('a backup', () => {
 
   it('succeeds while incomplete when manifest-after-files is disabled', () => {
     const patient = new Story();
-    expect(patient.toItsEnd(5)).toBe('Good');
+    expect(patient.toItsEnd(5)).toBe('Completed');
     expect(patient.target.fault(partitionCount)).toBe('');
     breakRule('manifest-after-files');
     const story = new Story();
-    expect(story.toItsEnd(5)).toBe('Good');
+    expect(story.toItsEnd(5)).toBe('Completed');
     expect(story.target.fault(partitionCount)).not.toBe('');
   });
 
@@ -178,7 +178,7 @@ describe('a backup', () => {
     story.withoutTarget(600_000);
     expect(story.run.progress()).toMatchObject({ phase: 'Running', archived: 0 });
     story.tick(60_000);
-    expect(story.toItsEnd()).toBe('Good');
+    expect(story.toItsEnd()).toBe('Completed');
     expect(story.target.fault(partitionCount)).toBe('');
   });
 

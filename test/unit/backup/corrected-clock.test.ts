@@ -27,7 +27,7 @@ it('continues the schedule of a single-host cluster after a clock correction', (
   const backups = {
     isIdle: true,
     begin: () => ({ id: String((begun += 1)) }),
-    progress: () => ({ phase: 'Good', endedAtMs: 1 }) as BackupProgress,
+    progress: () => ({ phase: 'Completed', endedAtMs: 1 }) as BackupProgress,
     survey: () => undefined,
   };
   const schedule = { target: { folder: '/x' }, times, keep: keepNothingMore };

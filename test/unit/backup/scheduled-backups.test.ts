@@ -46,7 +46,7 @@ it('starts backups when due, prunes only after a success, and reports an overdue
   timers.advance(60 * minuteMs);
   expect(begunAt).toEqual([17, 77]);
   expect(measured.lateMs(timers.wall())).toBeGreaterThan(0);
-  phase = 'Good';
+  phase = 'Completed';
   timers.advance(minuteMs);
   expect(surveys).toEqual([null, null, keep]);
   measured.over({ phase, markMs: timers.wall(), bytes: 1 } as BackupProgress);
@@ -63,7 +63,7 @@ it.each([
   const made = {
     isIdle: true,
     begin: () => ({ id: String((begun += 1)) }),
-    progress: () => ({ phase: 'Good', endedAtMs: 1 }) as BackupProgress,
+    progress: () => ({ phase: 'Completed', endedAtMs: 1 }) as BackupProgress,
     survey: (_target: unknown, _keep: Keep | null, done: (survey: never) => void) =>
       done({ type: 'surveyed', run: '', reason: '', backups, expired: [] } as never),
   };

@@ -60,7 +60,7 @@ describe('a restore', () => {
   it('is reported as failed and degraded after a permanent error', () => {
     const awaited = failureText('kv-worker-0', permanentFailure('p003 is missing.'));
     expect(told({ noRing: true, awaited })).toMatchObject({
-      phase: 'Restore failed',
+      phase: 'RestoreFailed',
       message: 'p003 is missing.',
       bad: 'True',
       degraded: 'p003 is missing.',
@@ -96,7 +96,7 @@ describe('BackupHealthy', () => {
     const condition = (type: string) => status?.conditions.find((known) => known.type === type);
     expect(condition('BackupHealthy')).toMatchObject({
       status: 'False',
-      reason: 'Late',
+      reason: 'Overdue',
       message: 'It is late',
     });
     expect(condition('Degraded')?.status).toBe('False');
@@ -120,7 +120,7 @@ describe('a worker that is added back after a scale-down', () => {
   const withLast = (last: WorkerSketch) => told({ workers: [ready, ready, ready, ready, last] });
 
   it('is reported as scaling up while its new pod may still start', () => {
-    expect(withLast({ ...gone, pod: 'unready' })).toMatchObject({ phase: 'Scaling up', bad: 'False' });
+    expect(withLast({ ...gone, pod: 'unready' })).toMatchObject({ phase: 'ScalingUp', bad: 'False' });
   });
 
   it.each<[string, WorkerSketch]>([

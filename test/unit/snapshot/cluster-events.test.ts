@@ -42,7 +42,7 @@ describe('human-readable cluster events', () => {
     counts.fullyReplicated = 64;
     timers.advance(2_000);
     expect(told).toEqual([
-      '0 Warning WorkerLost: worker-2 is lost: connection refused',
+      '0 Warning WorkerUnreachable: worker-2 is lost: connection refused',
       '1100 Warning Failover: 32 partitions got another primary within 331 ms',
       '12000 Normal FullyReplicated: All 64 partitions are fully replicated, after 12.0 s',
     ]);
@@ -60,7 +60,9 @@ describe('human-readable cluster events', () => {
       timers.advance(1_000);
     }
     timers.advance(10_000);
-    expect(told).toContain('10000 Normal CopyBegun: Copies of 8 partitions go to worker-4: worker-2 is away');
+    expect(told).toContain(
+      '10000 Normal ReplicaRebuildStarted: Copies of 8 partitions go to worker-4: worker-2 is away',
+    );
   });
 
   it('report intermediate steps before the recovery', () => {
@@ -70,7 +72,7 @@ describe('human-readable cluster events', () => {
     events.note({ message: 'partitions reconfigured', fields });
     timers.advance(60_000);
     expect(told.map((line) => line.split(' ')[2])).toEqual([
-      'WorkerLost:',
+      'WorkerUnreachable:',
       'ReplicasReplaced:',
       'FullyReplicated:',
     ]);

@@ -76,7 +76,7 @@ describe('SnapshotFeed', () => {
     const first = feed.newest;
     const before = snapshot();
     scene.dead('a', 100);
-    log.add('Warning', 'WorkerLost', 'a is lost');
+    log.add('Warning', 'WorkerUnreachable', 'a is lost');
     timers.advance(50);
     expect(snapshot().head.condition).toBe('unavailable');
     expect(snapshot().events.map(({ text }) => text)).toEqual(['a is lost']);
