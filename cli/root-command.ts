@@ -149,7 +149,9 @@ function addAccessCommands(program: Command, run: Run): void {
     .command('token')
     .description('make a token that lets a program in')
     .addArgument(
-      new Argument('<new>', 'writes it, and its hash for the file of `start --access`').choices(['new']),
+      new Argument('<new>', 'writes it, and its hash for the file of `start --access-policy-file`').choices([
+        'new',
+      ]),
     )
     .action((_new, _options, command: Command) =>
       run(false, () => makeToken(command.optsWithGlobals<StoreOptions>())),

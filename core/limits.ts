@@ -6,87 +6,87 @@
 /** Protocol timeouts and limits. Fields that end in `Ms` are in milliseconds. */
 export interface Limits {
   /** Duration of a read lease, measured on the clock of the follower that grants it. */
-  leaseMs: number;
+  readLeaseDurationMs: number;
   /**
    * Interval at which a primary renews its read leases and sends its commit position in the absence of
    * writes.
    */
-  leaseRenewalMs: number;
+  readLeaseRenewIntervalMs: number;
   /**
    * Time without reads after which a partition lets its read lease lapse. Its next read is confirmed by a
    * quorum round instead.
    */
-  leaseIdleMs: number;
+  readLeaseIdleTimeoutMs: number;
   /** Heartbeat interval between a primary and its followers for an idle partition. */
-  idleRenewalMs: number;
+  idleHeartbeatIntervalMs: number;
   /** Safety margin that the primary subtracts from each read lease, to allow for clock drift. */
-  leaseMarginMs: number;
+  readLeaseMarginMs: number;
   /** Time from the arrival of a request until it times out. */
   requestDeadlineMs: number;
   /** Interval between a worker's heartbeats to the controller. */
-  heartbeatMs: number;
+  heartbeatIntervalMs: number;
   /** Time without heartbeats after which the controller suspects a worker and probes it. */
-  suspicionMs: number;
+  heartbeatTimeoutMs: number;
   /** Timeout of one probe. */
-  probeMs: number;
+  probeTimeoutMs: number;
   /** Number of unanswered probes after which an unresponsive worker is declared dead. */
-  probesMax: number;
+  maxFailedProbes: number;
   /** How long a voter may be down before it is replaced. */
   replacementDelayMs: number;
   /** Time without messages after which a peer connection is closed. */
-  peerSilentMs: number;
-  peerConnectMs: number;
+  peerIdleTimeoutMs: number;
+  peerConnectTimeoutMs: number;
   /** Timeout of a compare-and-swap on the ring store. After it, the outcome is unknown. */
-  casMs: number;
-  fenceMs: number;
+  ringUpdateTimeoutMs: number;
+  fenceTimeoutMs: number;
   /** Time without progress after which a sync is aborted. */
-  syncProgressMs: number;
+  syncStallTimeoutMs: number;
   /**
    * Maximum wait for the slowest partitions of a reconfiguration batch. After it, the ready ones are
    * committed without them.
    */
-  commitReadyMs: number;
+  reconfigurationBatchWaitMs: number;
   /** How long a primary handover may pause writes while the target catches up. */
-  holdMs: number;
+  writePauseTimeoutMs: number;
   /** Interval between timer ticks of the state machines. */
-  tickMs: number;
-  logBytesPerPartitionMax: number;
+  tickIntervalMs: number;
+  maxLogBytesPerPartition: number;
   /** Amount of log history that one worker retains for watchers, disk space permitting. */
   historyBytes: number;
-  peerQueueBytesMax: number;
+  maxPeerQueueBytes: number;
   /** Maximum number of uncommitted entries per partition. */
-  uncommittedEntriesMax: number;
-  uncommittedBytesMax: number;
+  maxUncommittedEntries: number;
+  maxUncommittedBytes: number;
   /** Maximum time for which committed entries are batched before they are applied to the table. */
   applyDelayMs: number;
   /** Maximum number of committed but unapplied entries per worker. */
-  applyLagEntriesMax: number;
+  maxApplyLagEntries: number;
   /** Maximum total size of the unapplied entries that a worker holds in memory. */
-  applyLagBytesMax: number;
+  maxApplyLagBytes: number;
   /** Size of a worker's row cache, in bytes. Half is used for key versions and half for rows. */
-  knownRowsBytesMax: number;
+  rowCacheSize: number;
   /** Maximum amount of log sent in one sync, in bytes. A replica that lacks more receives a snapshot. */
-  syncBytesMax: number;
+  maxSyncBytes: number;
   /** Retention of idempotency records, in log time. */
-  idempotencyMs: number;
+  idempotencyTtlMs: number;
   /**
    * Number of idempotency records per partition beyond which the oldest are evicted early. Records younger
-   * than `idempotencyLeastMs` are never evicted.
+   * than `idempotencyMinTtlMs` are never evicted.
    */
-  idempotencyKeysPerPartitionMax: number;
-  idempotencyLeastMs: number;
+  maxIdempotencyKeysPerPartition: number;
+  idempotencyMinTtlMs: number;
   /**
    * Time after an upgrade during which data is still written in the previous release's format, so that a
    * rollback is possible.
    */
   rollbackWindowMs: number;
   /** Maximum number of concurrent snapshot transfers that the controller plans, and that one worker sends. */
-  copiesMax: number;
-  copyBytesPerSecondMax: number;
+  maxConcurrentTransfers: number;
+  maxTransferRate: number;
   /** Free disk space below which new values are rejected. It is capped at 5% of the disk size. */
   diskReserveBytes: number;
-  keyBytesMax: number;
-  valueBytesMax: number;
+  maxKeyBytes: number;
+  maxValueBytes: number;
 }
 
 /**
@@ -95,51 +95,51 @@ export interface Limits {
  */
 export const largeBytesMin = 16 * 1024;
 
-/** Upper bound of `keyBytesMax`. Stored keys can be this long regardless of the current setting. */
+/** Upper bound of `maxKeyBytes`. Stored keys can be this long regardless of the current setting. */
 export const keyBytesMost = 1_024;
 
-/** Upper bound of `valueBytesMax`. Stored values can be this large regardless of the current setting. */
+/** Upper bound of `maxValueBytes`. Stored values can be this large regardless of the current setting. */
 export const valueBytesMost = 16 * 1024 * 1024;
 
 export const defaultLimits: Limits = {
-  leaseMs: 800,
-  leaseRenewalMs: 200,
-  leaseIdleMs: 5_000,
-  idleRenewalMs: 2_000,
-  leaseMarginMs: 40,
+  readLeaseDurationMs: 800,
+  readLeaseRenewIntervalMs: 200,
+  readLeaseIdleTimeoutMs: 5_000,
+  idleHeartbeatIntervalMs: 2_000,
+  readLeaseMarginMs: 40,
   requestDeadlineMs: 5_000,
-  heartbeatMs: 500,
-  suspicionMs: 1_500,
-  probeMs: 300,
-  probesMax: 2,
+  heartbeatIntervalMs: 500,
+  heartbeatTimeoutMs: 1_500,
+  probeTimeoutMs: 300,
+  maxFailedProbes: 2,
   replacementDelayMs: 60_000,
-  peerSilentMs: 1_500,
-  peerConnectMs: 500,
-  casMs: 500,
-  fenceMs: 1_000,
-  syncProgressMs: 500,
-  commitReadyMs: 200,
-  holdMs: 500,
-  tickMs: 50,
-  logBytesPerPartitionMax: 64 * 1024 * 1024,
+  peerIdleTimeoutMs: 1_500,
+  peerConnectTimeoutMs: 500,
+  ringUpdateTimeoutMs: 500,
+  fenceTimeoutMs: 1_000,
+  syncStallTimeoutMs: 500,
+  reconfigurationBatchWaitMs: 200,
+  writePauseTimeoutMs: 500,
+  tickIntervalMs: 50,
+  maxLogBytesPerPartition: 64 * 1024 * 1024,
   historyBytes: 64 * 1024 * 1024,
-  peerQueueBytesMax: 32 * 1024 * 1024,
-  uncommittedEntriesMax: 1_024,
-  uncommittedBytesMax: 8 * 1024 * 1024,
+  maxPeerQueueBytes: 32 * 1024 * 1024,
+  maxUncommittedEntries: 1_024,
+  maxUncommittedBytes: 8 * 1024 * 1024,
   applyDelayMs: 4_000,
-  applyLagEntriesMax: 120_000,
-  applyLagBytesMax: 64 * 1024 * 1024,
-  knownRowsBytesMax: 32 * 1024 * 1024,
-  syncBytesMax: 8 * 1024 * 1024,
-  idempotencyMs: 600_000,
-  idempotencyKeysPerPartitionMax: 10_000,
-  idempotencyLeastMs: 60_000,
+  maxApplyLagEntries: 120_000,
+  maxApplyLagBytes: 64 * 1024 * 1024,
+  rowCacheSize: 32 * 1024 * 1024,
+  maxSyncBytes: 8 * 1024 * 1024,
+  idempotencyTtlMs: 600_000,
+  maxIdempotencyKeysPerPartition: 10_000,
+  idempotencyMinTtlMs: 60_000,
   rollbackWindowMs: 86_400_000,
-  copiesMax: 8,
-  copyBytesPerSecondMax: 64 * 1024 * 1024,
+  maxConcurrentTransfers: 8,
+  maxTransferRate: 64 * 1024 * 1024,
   diskReserveBytes: 64 * 1024 * 1024,
-  keyBytesMax: 1_024,
-  valueBytesMax: 1024 * 1024,
+  maxKeyBytes: 1_024,
+  maxValueBytes: 1024 * 1024,
 };
 
 /** Validates a set of limits. Returns one message per problem, or an empty list if they are valid. */
@@ -151,24 +151,30 @@ export function limitProblems(limits: Limits): string[] {
   for (const [name, value] of Object.entries(limits)) {
     require(Number.isSafeInteger(value) && value > 0, `${name} must be a whole number above 0, not ${value}`);
   }
-  require(limits.leaseRenewalMs * 2 <= limits.leaseMs, 'leaseRenewalMs must be at most half of leaseMs');
-  require(limits.leaseMarginMs * 4 <= limits.leaseMs, 'leaseMarginMs must be at most a quarter of leaseMs');
-  require(limits.leaseMarginMs * 100 >=
-    limits.leaseMs, 'leaseMarginMs must be at least a hundredth of leaseMs: clocks differ by as much');
-  require(limits.tickMs <= limits.leaseRenewalMs, 'tickMs must be at most leaseRenewalMs');
-  require(limits.heartbeatMs * 2 <= limits.suspicionMs, 'suspicionMs must be at least twice heartbeatMs');
-  require(limits.fenceMs >
-    limits.leaseMs + limits.leaseMarginMs, 'fenceMs must be above leaseMs + leaseMarginMs');
-  require(limits.requestDeadlineMs > limits.fenceMs, 'requestDeadlineMs must be above fenceMs');
+  require(limits.readLeaseRenewIntervalMs * 2 <=
+    limits.readLeaseDurationMs, 'readLeaseRenewIntervalMs must be at most half of readLeaseDurationMs');
+  require(limits.readLeaseMarginMs * 4 <=
+    limits.readLeaseDurationMs, 'readLeaseMarginMs must be at most a quarter of readLeaseDurationMs');
+  require(limits.readLeaseMarginMs * 100 >=
+    limits.readLeaseDurationMs, 'readLeaseMarginMs must be at least a hundredth of readLeaseDurationMs: clocks differ by as much');
+  require(limits.tickIntervalMs <=
+    limits.readLeaseRenewIntervalMs, 'tickIntervalMs must be at most readLeaseRenewIntervalMs');
+  require(limits.heartbeatIntervalMs * 2 <=
+    limits.heartbeatTimeoutMs, 'heartbeatTimeoutMs must be at least twice heartbeatIntervalMs');
+  require(limits.fenceTimeoutMs >
+    limits.readLeaseDurationMs +
+      limits.readLeaseMarginMs, 'fenceTimeoutMs must be above readLeaseDurationMs + readLeaseMarginMs');
+  require(limits.requestDeadlineMs > limits.fenceTimeoutMs, 'requestDeadlineMs must be above fenceTimeoutMs');
   // A worker retries a write with an idempotency key internally until the request deadline.
-  require(Math.min(limits.idempotencyMs, limits.idempotencyLeastMs) >=
-    limits.requestDeadlineMs, 'idempotencyMs and idempotencyLeastMs must be at least requestDeadlineMs');
-  require(limits.replacementDelayMs > limits.suspicionMs, 'replacementDelayMs must be above suspicionMs');
+  require(Math.min(limits.idempotencyTtlMs, limits.idempotencyMinTtlMs) >=
+    limits.requestDeadlineMs, 'idempotencyTtlMs and idempotencyMinTtlMs must be at least requestDeadlineMs');
+  require(limits.replacementDelayMs >
+    limits.heartbeatTimeoutMs, 'replacementDelayMs must be above heartbeatTimeoutMs');
   // Keys and values must fit in a peer message.
-  require(limits.keyBytesMax <= keyBytesMost, 'keyBytesMax must be at most 1024');
-  require(limits.valueBytesMax <= valueBytesMost, 'valueBytesMax must be at most 16 MiB');
-  require(limits.uncommittedBytesMax > 2 * limits.valueBytesMax, 'uncommittedBytesMax must hold two values');
-  require(limits.syncBytesMax > 2 * limits.valueBytesMax, 'syncBytesMax must hold two values');
-  require(limits.peerQueueBytesMax > 2 * limits.valueBytesMax, 'peerQueueBytesMax must hold two values');
+  require(limits.maxKeyBytes <= keyBytesMost, 'maxKeyBytes must be at most 1024');
+  require(limits.maxValueBytes <= valueBytesMost, 'maxValueBytes must be at most 16 MiB');
+  require(limits.maxUncommittedBytes > 2 * limits.maxValueBytes, 'maxUncommittedBytes must hold two values');
+  require(limits.maxSyncBytes > 2 * limits.maxValueBytes, 'maxSyncBytes must hold two values');
+  require(limits.maxPeerQueueBytes > 2 * limits.maxValueBytes, 'maxPeerQueueBytes must hold two values');
   return problems;
 }

@@ -25,22 +25,22 @@ const workersMax = 64;
 
 export const launcherSettings = {
   workers: integer({
-    description: 'number of workers; without it at least as many as the folder has',
+    description: 'number of workers; if omitted, at least as many as the data directory contains',
     default: 4,
     range: { min: 1, max: workersMax },
   }),
   replicationFactor: integer({
-    description: 'replicas of each partition, kept for later starts; 0: as many as workers, up to 3',
+    description: 'number of replicas per partition, saved for later starts; 0 means one per worker, up to 3',
     default: 0,
     range: { min: 0, max: 15 },
   }),
   partitions: integer({
-    description: 'partitions, a power of two; fixed once the folder holds a cluster',
+    description: 'number of partitions, a power of two; cannot be changed after the cluster is created',
     default: 256,
     range: { min: 1, max: 65_536 },
   }),
   dataDir: text({
-    description: 'folder of all data, one folder in it per process',
+    description: 'data directory, with one subdirectory per process',
     default: './kvorum-data',
     placeholder: 'DIR',
   }),
@@ -49,20 +49,20 @@ export const launcherSettings = {
   ...tlsSettings,
   host: text({ description: 'address to listen on', default: '127.0.0.1', placeholder: 'HOST' }),
   port: integer({
-    description: 'HTTP port of the controller; workers take the ones that follow',
+    description: 'HTTP port of the controller; worker N uses this port plus N',
     default: 7_400,
     range: { min: 1, max: 65_535 },
   }),
   peerPort: integer({
-    description: 'the workers’ own streams take the ports that follow this one; 0 for 100 above --port',
+    description: 'base port for peer connections; worker N uses this port plus N; 0 means --port plus 100',
     default: 0,
     range: { min: 0, max: 65_535 },
   }),
-  reads: readsSetting,
-  acceptLoss: acceptLossSetting,
-  restart: flag({ description: 'a process that ends stays ended', default: true }),
+  readMode: readsSetting,
+  acceptDataLoss: acceptLossSetting,
+  restart: flag({ description: 'do not restart processes that exit', default: true }),
   restartDelayMs: duration({
-    description: 'a process that ends is started again after this',
+    description: 'delay before a process that has exited is restarted',
     defaultMs: 5_000,
   }),
   logLevel: logSettings.logLevel,
@@ -91,11 +91,11 @@ const program = {
     'replacementDelayMs',
     'logLevel',
   ],
-  description:
-    'Starts a Kvorum cluster on this machine: a controller and workers, each a process of its own.',
+  description: 'Starts a local Kvorum cluster, with the controller and each worker in a separate process.',
   closing: `
-  npm start                                        a controller on port 7400, workers on 7401 to 7404
-  npm start -- --workers 5 --data-dir /var/tmp/kv  the same with five, data elsewhere
+Examples:
+  npm start                                        controller on port 7400, workers on 7401 to 7404
+  npm start -- --workers 5 --data-dir /var/tmp/kv  five workers and another data directory
   npm start -- --no-restart --replacement-delay 10s`,
 };
 
@@ -119,12 +119,12 @@ export function launcherProblems(values: LauncherValues): string[] {
 /** Reads the launcher's configuration. Exits the process if it is invalid. */
 export function readLauncherConfiguration(): StartedWith<typeof launcherSettings> {
   return readSettings(program, launcherSettings, (values) => {
-    const access = values.access === '' ? '' : accessFileProblem(values.access);
+    const access = values.accessPolicyFile === '' ? '' : accessFileProblem(values.accessPolicyFile);
     const certificate = values.tlsCert === '' || values.tlsKey === '' ? '' : certificateProblem(values);
     return [
       ...launcherProblems(values),
       ...tlsProblems(values, true),
-      ...(access === '' ? [] : [`--access: ${access}`]),
+      ...(access === '' ? [] : [`--access-policy-file: ${access}`]),
       ...(certificate === '' ? [] : [`--tls-cert: ${certificate}`]),
       ...[identityProblem()].filter((problem) => problem !== ''),
     ];

@@ -45,7 +45,7 @@ const { restart, restartDelayMs } = values;
  * identifies it.
  */
 const container = process.pid === 1 ? hostname() : '';
-const needs = { hasRules: values.access !== '', ca: certificate?.ca, container };
+const needs = { hasRules: values.accessPolicyFile !== '', ca: certificate?.ca, container };
 const cluster = new LocalCluster(planned, { restart, restartDelayMs }, createDisplay(process.stdout), {
   welcome(processes, view) {
     // This start may have completed an interrupted restore.

@@ -41,12 +41,12 @@ export function planProcesses(
   /** Null if TLS is disabled. */
   certificate: CertificateFiles | null = null,
 ): PlannedProcess[] {
-  const { host, port, workers, logLevel, acceptLoss, reads } = values;
+  const { host, port, workers, logLevel, acceptDataLoss, readMode } = values;
   const { clusterId, partitions, replicationFactor, replicationFactorChosen } = data.note;
   const shared = [
     '--cluster-id',
     clusterId,
-    '--home',
+    '--deployment-id',
     data.home,
     '--cluster-key-file',
     data.keyFile,
@@ -74,7 +74,7 @@ export function planProcesses(
       ...['--data-dir', data.of('controller'), '--port', String(port), '--workers', list.join(',')],
       ...['--partitions', String(partitions)],
       ...(tlsModeOf(values) === 'required' ? ['--client-tls'] : []),
-      ...(acceptLoss === '' ? [] : ['--accept-loss', acceptLoss]),
+      ...(acceptDataLoss === '' ? [] : ['--accept-data-loss', acceptDataLoss]),
       ...(data.restore === '' ? [] : ['--restore', data.restore]),
       ...backupArguments(values, given),
       ...['--replication-factor', String(replicationFactorChosen ? replicationFactor : 0)],
@@ -85,8 +85,16 @@ export function planProcesses(
   };
   const planned = names.map((name, index): PlannedProcess => {
     const ports = ['--port', String(clientPort(index)), '--peer-port', String(peerPort(index))];
-    const own = ['--id', name, '--data-dir', data.of(name), '--reads', reads, ...entry(values, certificate)];
-    own.push('--live-page', `${httpUrl(reached, port)}/`);
+    const own = [
+      '--id',
+      name,
+      '--data-dir',
+      data.of(name),
+      '--read-mode',
+      readMode,
+      ...entry(values, certificate),
+    ];
+    own.push('--status-page-url', `${httpUrl(reached, port)}/`);
     return {
       name,
       role: 'worker',
@@ -108,22 +116,28 @@ export function planProcesses(
  * Returns the controller's backup options. A relative directory is resolved against the launcher's working
  * directory.
  */
-function backupArguments({ backupTo }: LauncherValues, given: ReadonlyMap<string, string>): string[] {
-  const target = parseTarget(backupTo);
-  const place = target !== null && 'folder' in target ? path.resolve(target.folder) : backupTo;
-  const keys = ['backupAt', 'backupKeep', 'backupEncryptTo', 'backupLogEveryMs', 'backupLogKeepMs'] as const;
+function backupArguments({ backupTarget }: LauncherValues, given: ReadonlyMap<string, string>): string[] {
+  const target = parseTarget(backupTarget);
+  const place = target !== null && 'folder' in target ? path.resolve(target.folder) : backupTarget;
+  const keys = [
+    'backupSchedule',
+    'backupRetention',
+    'backupRecipients',
+    'logArchiveIntervalMs',
+    'logArchiveRetentionMs',
+  ] as const;
   const others = keys.flatMap((key) => {
     const value = given.get(key);
     const [flag] = flagNames(key);
     return value === undefined || flag === undefined ? [] : [flag, value];
   });
-  return [...(backupTo === '' ? [] : ['--backup-to', place]), ...others];
+  return [...(backupTarget === '' ? [] : ['--backup-target', place]), ...others];
 }
 
 /** Returns a worker's options for access control and TLS. */
 function entry(values: LauncherValues, certificate: CertificateFiles | null): string[] {
-  const { access, audit } = values;
-  const rules = access === '' ? [] : ['--access', path.resolve(access), '--audit', audit];
+  const { accessPolicyFile: file, auditLevel } = values;
+  const rules = file === '' ? [] : ['--access-policy-file', path.resolve(file), '--audit-level', auditLevel];
   if (certificate === null) return rules;
   const files = [
     '--tls-cert',

@@ -9,31 +9,36 @@ import type { Values } from '../platform/configuration/setting.js';
 
 export const restoreSettings = {
   from: text({
-    description: 'where the backups are: a folder, or s3://BUCKET/PREFIX (required)',
+    description: 'backup target to restore from: a directory or s3://BUCKET/PREFIX (required)',
     default: '',
-    placeholder: 'PLACE',
+    placeholder: 'TARGET',
   }),
-  dataDir: text({ description: 'a new folder for the store (required)', default: '', placeholder: 'DIR' }),
+  dataDir: text({
+    description: 'new data directory for the restored cluster (required)',
+    default: '',
+    placeholder: 'DIR',
+  }),
   backup: text({
-    description: 'name of the backup, such as 2026-12-18T03-17-02Z; without it the newest that is whole',
+    description: 'backup to restore, such as 2026-12-18T03-17-02Z (default: the latest complete backup)',
     default: '',
     placeholder: 'NAME',
   }),
   at: text({
-    description: 'the instant to go back to, such as 2026-12-18T14:03:00Z; without it the newest',
+    description:
+      'point in time to restore, such as 2026-12-18T14:03:00Z (default: the latest recovery point)',
     default: '',
-    placeholder: 'TIME',
+    placeholder: 'TIMESTAMP',
     pattern: /^\d{4}-\d\d-\d\dT\d\d:\d\d(:\d\d(\.\d+)?)?(Z|[+-]\d\d:\d\d)$/,
     expected: 'a time with its zone, such as 2026-12-18T14:03:00Z',
   }),
-  store: text({
-    description: 'the cluster or timeline to restore, if the target has several',
+  sourceCluster: text({
+    description: 'ID of the cluster or timeline to restore, if the backup target contains several',
     default: '',
     placeholder: 'ID',
   }),
   workers: integer({ description: 'number of workers', default: 4, range: { min: 1, max: 64 } }),
   replicationFactor: integer({
-    description: 'replicas of each partition; 0: as many as workers, up to 3',
+    description: 'number of replicas per partition; 0 means one per worker, up to 3',
     default: 0,
     range: { min: 0, max: 15 },
   }),
@@ -45,11 +50,12 @@ export type RestoreValues = Values<typeof restoreSettings>;
 
 const program = {
   name: 'kvorum-restore',
-  description: 'Makes a new store on this machine from a backup: the store as it was at one instant.',
+  description: 'Creates a new local cluster from a backup.',
   usual: Object.keys(restoreSettings).filter((key) => !(key in limitSettings)),
   closing: `
-  npm run restore -- --from /backups --data-dir new-folder
-  npm start -- --data-dir new-folder`,
+Example:
+  npm run restore -- --from /backups --data-dir restored
+  npm start -- --data-dir restored`,
 };
 
 /** Validates the settings and returns one message per problem. */

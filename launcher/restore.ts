@@ -43,7 +43,7 @@ stopOnHangUp(() => void end(interruptedExitCode, ''));
 cluster.start();
 
 function openFolder(): DataFolder {
-  const { from, store, backup, at, workers, replicationFactor } = values;
+  const { from, sourceCluster: store, backup, at, workers, replicationFactor } = values;
   const target = parseTarget(from) ?? { folder: from };
   const place = 'folder' in target ? { folder: path.resolve(target.folder) } : target;
   const instant = at === '' ? {} : { at: Date.parse(at) };

@@ -33,17 +33,20 @@ class NotRestored extends Error {
 const settings = {
   from: restoreSettings.from,
   backup: restoreSettings.backup,
-  store: restoreSettings.store,
+  sourceCluster: restoreSettings.sourceCluster,
   at: restoreSettings.at,
   scratch: text({
-    description: 'where a folder is made for the store, which is removed in the end',
+    description: 'directory in which the temporary cluster is created; its data is deleted afterwards',
     default: tmpdir(),
     placeholder: 'DIR',
   }),
-  json: flag({ description: 'writes to stdout how it went, as JSON', default: false }),
-  report: text({ description: 'a file for how it ended, as JSON', default: '', placeholder: 'FILE' }),
+  json: flag({ description: 'print the result to stdout as JSON', default: false }),
+  report: text({ description: 'write the result to this file as JSON', default: '', placeholder: 'FILE' }),
 };
-const program = { name: 'kvorum-test-restore', description: 'Tries whether a backup can be restored.' };
+const program = {
+  name: 'kvorum-test-restore',
+  description: 'Verifies a backup by restoring it into a temporary cluster.',
+};
 /**
  * The environment without `KVORUM_*` settings, except for the backup secrets. They are meant for other
  * clusters: the temporary one must not take backups or require authentication.
@@ -70,7 +73,7 @@ let { backup } = values;
 try {
   const begunAt = performance.now();
   const wanted = {
-    store: values.store,
+    store: values.sourceCluster,
     backup: values.backup,
     atMs: values.at === '' ? null : Date.parse(values.at),
   };

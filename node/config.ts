@@ -19,64 +19,65 @@ const name = { pattern: /^[\w.-]{1,128}$/, expected: 'at most 128 letters, digit
 
 export const workerSettings = {
   id: text({
-    description: 'name of this worker in its cluster (required)',
+    description: 'ID of this worker, unique in its cluster (required)',
     default: null,
     placeholder: 'ID',
     ...name,
   }),
   clusterId: text({
-    description: 'the cluster that it belongs to (required)',
+    description: 'ID of the cluster (required)',
     default: null,
     placeholder: 'ID',
     ...identifier,
   }),
-  dataDir: text({ description: 'folder of its store (required)', default: null, placeholder: 'DIR' }),
-  home: homeSetting,
+  dataDir: text({ description: 'data directory (required)', default: null, placeholder: 'DIR' }),
+  deploymentId: homeSetting,
   ...keySettings,
   ...doorSettings,
   ...accessSettings,
-  waitForAccess: flag({
-    description: 'the controller says who may do what, and nobody is let in before',
+  waitForAccessPolicy: flag({
+    description: 'reject client requests until the access policy has been received from the cluster',
     default: false,
   }),
   ...tlsSettings,
-  localDoor: flag({
+  allowUnauthenticatedLoopback: flag({
     description:
-      'requests over the loopback address need neither token nor TLS: in a pod alone, where Kubernetes has checked them',
+      'accept loopback requests without a token or TLS; safe only in a pod, where Kubernetes authorizes port forwarding',
     default: false,
   }),
   host: text({ description: 'address to listen on', default: '127.0.0.1', placeholder: 'HOST' }),
-  port: integer({ description: 'port for clients (HTTP)', default: 7_401, range: port }),
+  port: integer({ description: 'HTTP port for clients', default: 7_401, range: port }),
   peerPort: integer({
-    description: 'port for other workers and the controller',
+    description: 'port for connections from other workers and the controller',
     default: 7_501,
     range: port,
   }),
   opsPort: integer({
-    description: 'port for probes and metrics alone, which --port answers too; 0 for none',
+    description: 'additional HTTP port that serves only health checks and metrics; 0 disables it',
     default: 0,
     range: port,
   }),
-  livePage: text({
-    description: 'address of the live page, to which the data browser at /ui/ has a link',
+  statusPageUrl: text({
+    description: 'URL of the status page, to which the data browser at /ui/ links',
     default: null,
     placeholder: 'URL',
     pattern: /^https?:\/\/[!-~]{1,500}$/,
     expected: 'an address such as http://localhost:7400/',
   }),
-  reads: readsSetting,
+  readMode: readsSetting,
   backupCredentials: text({
-    description: 'folder with a file for each AWS_… variable that backups need',
+    description: 'directory with S3 credentials: one file per AWS_* variable',
     default: '',
     placeholder: 'DIR',
   }),
   ...backupIdentitySetting,
-  handoverMs: duration({
-    description: 'how long a worker that was told to stop waits for its primaries to be handed over',
+  handoverTimeoutMs: duration({
+    description: 'maximum time to wait at shutdown for primaries to be handed over to other workers',
     defaultMs: 8_000,
   }),
-  lingerMs: duration({
-    description: 'how long it then goes on answering, while load balancers forget it',
+  shutdownDelayMs: duration({
+    description:
+      'time to keep serving requests after the handover, so that load balancers can remove this worker',
     defaultMs: 0,
   }),
   ...logSettings,
@@ -97,7 +98,7 @@ export interface WorkerConfiguration {
 
 const program = {
   name: 'kvorum-worker',
-  description: 'A worker of a Kvorum cluster: stores and serves keys.',
+  description: 'Runs a Kvorum worker, which stores replicas and serves client requests.',
 };
 
 /** Validates the settings. Returns one message per problem. */

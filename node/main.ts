@@ -101,7 +101,8 @@ endOnFailure(logger);
 if (values.backupCredentials !== '') process.env[credentialsVariable] = values.backupCredentials;
 passIdentityOn(values.backupIdentity);
 /** Stores the access policy that the cluster distributes. Undefined if the policy comes from a file. */
-const keptAccess = values.access === '' ? new AccessStore(configuration.dataDir, logger) : undefined;
+const keptAccess =
+  values.accessPolicyFile === '' ? new AccessStore(configuration.dataDir, logger) : undefined;
 const rejected = new RejectedConfiguration();
 try {
   await run(configuration);
@@ -122,8 +123,8 @@ async function run({ clusterId, warnings }: WorkerConfiguration): Promise<void> 
   const endOfTick = new EndOfTick();
   const metrics = new Metrics({ enabled: values.metrics, perPartition: values.metricsPerPartition });
   exposeProcess(metrics, logged);
-  const runId = formatRunId(randomId(), values.home, ownAbilities);
-  const { tracesEndpoint: endpoint, tracesRatio: ratio } = values;
+  const runId = formatRunId(randomId(), values.deploymentId, ownAbilities);
+  const { tracesEndpoint: endpoint, traceSampleRatio: ratio } = values;
   const tracer = await startTracer({ endpoint, ratio, service: 'kvorum-worker', instance: id });
   const store = await openOwnStore(configuration, runId, endOfTick, (partition) =>
     worker.foundCorruption(partition),
@@ -134,8 +135,8 @@ async function run({ clusterId, warnings }: WorkerConfiguration): Promise<void> 
     self: { role: 'worker' as const, clusterId, id, storeId, bootCount, runId, pid: process.pid },
     keys,
     settings: streamSettings(limits, clock, endOfTick, streamMetrics.traffic),
-    connectTimeoutMs: limits.peerConnectMs,
-    helloTimeoutMs: limits.peerSilentMs,
+    connectTimeoutMs: limits.peerConnectTimeoutMs,
+    helloTimeoutMs: limits.peerIdleTimeoutMs,
     logger,
     metrics: streamMetrics,
     seen: (peer: string, storeId?: string) => worker.rememberedRun(peer, storeId),
@@ -148,7 +149,7 @@ async function run({ clusterId, warnings }: WorkerConfiguration): Promise<void> 
     clusterId,
     runId,
     limits,
-    reads: values.reads,
+    reads: values.readMode,
     recovered: store.recovered,
     clock,
     log: store.log,
@@ -192,7 +193,7 @@ function tickerOf(worker: Worker, gateway: Gateway): Ticker {
       gateway.tick();
       return worker.isIdle && gateway.isIdle ? 'idle' : 'busy';
     },
-    { everyMs: limits.tickMs, idleMs: idleTicks * limits.tickMs },
+    { everyMs: limits.tickIntervalMs, idleMs: idleTicks * limits.tickIntervalMs },
   );
 }
 
@@ -256,10 +257,10 @@ async function serve(
     latency,
     gate,
     tls,
-    door: new LocalDoor(values.localDoor),
+    door: new LocalDoor(values.allowUnauthenticatedLoopback),
     allowedHosts: values.allowedHosts,
     allowedOrigins: values.allowedOrigins,
-    livePage: values.livePage,
+    livePage: values.statusPageUrl,
   });
   const { host } = values;
   const peerPort = await listener.listen({ host, port: values.peerPort });
@@ -347,7 +348,7 @@ function stopInOrder(
 ): void {
   const shutdown = new Shutdown(logger, (code) => process.exit(code));
   let handOver = true;
-  shutdown.addStep('hand primaries over', values.handoverMs, async () => {
+  shutdown.addStep('hand primaries over', values.handoverTimeoutMs, async () => {
     onLeave();
     api.leave();
     worker.leave();
@@ -355,8 +356,8 @@ function stopInOrder(
     // voter while its successor is selected.
     while (handOver && isPrimaryOfAny(worker.ring())) await pause(handoverPollMs);
   });
-  shutdown.addStep('go on answering', values.lingerMs + stepTimeoutMs, async () => {
-    await pause(handOver ? values.lingerMs : 0);
+  shutdown.addStep('go on answering', values.shutdownDelayMs + stepTimeoutMs, async () => {
+    await pause(handOver ? values.shutdownDelayMs : 0);
     // If the process was starved of CPU, the timer above can fire before pending requests have been read.
     for (let turn = 0; turn < lastTurns; turn += 1) await pause(1);
   });

@@ -108,7 +108,7 @@ export class Worker implements WorkerInbox, LocalReplicas {
   }
 
   /**
-   * Runs timer-driven work. Call this every `limits.tickMs`, or about five times less often while the worker
+   * Runs timer-driven work. Call this every `limits.tickIntervalMs`, or about five times less often while the worker
    * is idle.
    */
   tick(): void {

@@ -30,7 +30,7 @@ export function modeOf(environment: Readonly<Record<string, string | undefined>>
 }
 
 const mode = choice({
-  description: 'where the workers run; taken from KVORUM_MODE only',
+  description: 'deployment mode; can be set only with KVORUM_MODE',
   default: 'local',
   choices: modes,
 });
@@ -41,7 +41,7 @@ export const processSettings = {
   ...doorSettings,
   host: text({ description: 'address to listen on', default: '127.0.0.1', placeholder: 'HOST' }),
   port: integer({
-    description: 'port for status and metrics (HTTP)',
+    description: 'HTTP port for the status page, the status API and metrics',
     default: 7_400,
     range: { min: 0, max: 65_535 },
   }),
@@ -53,31 +53,35 @@ export const processSettings = {
 /** Settings of the controller in local mode. */
 export const controllerSettings = {
   clusterId: text({
-    description: 'the cluster that it looks after (required)',
+    description: 'ID of the cluster (required)',
     default: null,
     placeholder: 'ID',
     ...identifier,
   }),
-  dataDir: text({ description: 'folder of the ring document (required)', default: null, placeholder: 'DIR' }),
-  home: homeSetting,
+  dataDir: text({
+    description: 'directory in which the ring configuration is stored (required)',
+    default: null,
+    placeholder: 'DIR',
+  }),
+  deploymentId: homeSetting,
   ...keySettings,
   workers: listOf({
-    description: 'the workers, ID@HOST:PEERPORT:CLIENTPORT[/ZONE] each, separated by commas (required)',
+    description: 'comma-separated workers, each as ID@HOST:PEERPORT:CLIENTPORT[/ZONE] (required)',
     placeholder: 'LIST',
     parseItem: parseWorker,
   }),
   partitions: integer({
-    description: 'partitions of a new cluster, a power of two; fixed once it exists',
+    description: 'number of partitions, a power of two; cannot be changed after the cluster is created',
     default: 256,
     range: { min: 1, max: 65_536 },
   }),
   replicationFactor: integer({
-    description: 'replicas of each partition; 0: as many as workers, up to 3',
+    description: 'number of replicas per partition; 0 means one per worker, up to 3',
     default: 0,
     range: { min: 0, max: 15 },
   }),
-  clientTls: flag({ description: 'clients reach the workers by https alone', default: false }),
-  acceptLoss: acceptLossSetting,
+  clientTls: flag({ description: 'advertise https URLs for the workers', default: false }),
+  acceptDataLoss: acceptLossSetting,
   restore: restoreSetting,
   ...backupSettings,
   ...processSettings,
@@ -95,7 +99,8 @@ export interface ControllerConfiguration {
 
 const program = {
   name: 'kvorum-controller',
-  description: 'The controller of a Kvorum cluster: chooses primaries and replicas, replaces what is lost.',
+  description:
+    'Runs the Kvorum controller, which places replicas, selects primaries and repairs the cluster.',
 };
 
 /** Validates the settings and returns one message per problem. */
@@ -105,10 +110,10 @@ export function controllerProblems(values: ControllerValues): string[] {
   if (values.dataDir === null) problems.push('--data-dir must be given');
   if (values.restore !== '' && parseWanted(values.restore) === null)
     problems.push('--restore does not describe a backup');
-  if (values.backupTo !== '' && parseTarget(values.backupTo) === null)
-    problems.push('--backup-to must be a folder, or an address such as s3://BUCKET/PREFIX');
-  const timesFault = timesProblem(values.backupAt);
-  if (timesFault !== '') problems.push(`--backup-at: ${timesFault}`);
+  if (values.backupTarget !== '' && parseTarget(values.backupTarget) === null)
+    problems.push('--backup-target must be a folder, or an address such as s3://BUCKET/PREFIX');
+  const timesFault = timesProblem(values.backupSchedule);
+  if (timesFault !== '') problems.push(`--backup-schedule: ${timesFault}`);
   if (values.workers.length === 0) problems.push('--workers must name at least one worker');
   const ids = values.workers.map(({ id }) => id);
   if (new Set(ids).size < ids.length) problems.push('--workers names one worker twice');

@@ -118,7 +118,7 @@ export class Controller implements ControllerInbox {
   }
 
   /**
-   * Advances timers. Call it every `limits.tickMs`; while it returns `idle`, the interval may be {@link
+   * Advances timers. Call it every `limits.tickIntervalMs`; while it returns `idle`, the interval may be {@link
    * idleTicks} times as long.
    */
   tick(): 'busy' | 'idle' {

@@ -113,22 +113,22 @@ async function runLocally(
   prepareFolder(dataDir, /^ring\.json/);
   const clock = new SystemClock();
   const metrics = metricsOf(values);
-  const runId = formatRunId(randomId(), values.home, ownAbilities);
+  const runId = formatRunId(randomId(), values.deploymentId, ownAbilities);
   const id = `controller-${runId.slice(0, 8)}`;
   const measurements = new OperatorMeasurements();
   const self = { role: 'controller' as const, clusterId, id, storeId: '', bootCount: 0, runId };
   const connecting = connectingOf({ values, limits }, clock, logger, new StreamMetrics(metrics));
   const links = new TcpLinks({ self: { ...self, pid: process.pid }, ...connecting }, () => controller);
   const controller: Controller = new Controller({
-    ...{ id, clusterId, home: values.home },
+    ...{ id, clusterId, home: values.deploymentId },
     limits,
     partitionCount: values.partitions,
     replicationFactor: values.replicationFactor === 0 ? null : values.replicationFactor,
-    acceptedLoss: () => values.acceptLoss,
+    acceptedLoss: () => values.acceptDataLoss,
     restore: values.restore,
     release: packageVersion(),
     clock,
-    ringStore: new LocalRingStore(path.join(dataDir, ringFile), limits.casMs),
+    ringStore: new LocalRingStore(path.join(dataDir, ringFile), limits.ringUpdateTimeoutMs),
     links,
     measurements,
     observe: (note) => {
@@ -145,7 +145,7 @@ async function runLocally(
   const timers = new SystemTimers();
   const seen = {
     controller: id,
-    suspicionMs: limits.suspicionMs,
+    heartbeatTimeoutMs: limits.heartbeatTimeoutMs,
     controllerView: () => controller.controllerView(),
     active: () => id,
     backup: () => backupHealth(measurements, timers.wall()),
@@ -168,8 +168,11 @@ async function runLocally(
   page.tell('Normal', 'ControllerStarted', `${id} started`);
   controller.start();
   new LocalWorkers(values.workers, values.clientTls, controller).start();
-  const { tickMs } = limits;
-  const ticks = new Ticker(() => controller.tick(), { everyMs: tickMs, idleMs: idleTicks * tickMs });
+  const { tickIntervalMs } = limits;
+  const ticks = new Ticker(() => controller.tick(), {
+    everyMs: tickIntervalMs,
+    idleMs: idleTicks * tickIntervalMs,
+  });
   ticks.start();
   logger.info('controller started', { id, clusterId, host: values.host, port, pid: process.pid });
   stopInOrder(logger, { ticks, controller, links, server, timers });
@@ -204,8 +207,8 @@ function dataBrowserOf({ workers }: ClusterStatus): string | null {
   return ready === undefined ? null : `${ready.url}/ui/`;
 }
 
-function handshakeTimes({ peerConnectMs, peerSilentMs }: Limits) {
-  return { connectTimeoutMs: peerConnectMs, helloTimeoutMs: peerSilentMs };
+function handshakeTimes({ peerConnectTimeoutMs, peerIdleTimeoutMs }: Limits) {
+  return { connectTimeoutMs: peerConnectTimeoutMs, helloTimeoutMs: peerIdleTimeoutMs };
 }
 
 function notReadyLocally(controller: Controller): string | null {
@@ -257,7 +260,10 @@ const nothingKnown: ClusterStatus = {
 };
 
 function prepareOnKubernetes(): Start {
-  const program = { name: 'kvorum-operator', description: 'The operator of a Kvorum cluster on Kubernetes.' };
+  const program = {
+    name: 'kvorum-operator',
+    description: 'Runs the Kubernetes operator of a Kvorum cluster.',
+  };
   const { values, warnings } = readSettings(program, operatorSettings, (given) => {
     const problems = [...limitsOf(given).problems, ...leaseProblems(given)];
     return given.cluster === null ? [...problems, '--cluster must be given'] : problems;
@@ -286,8 +292,8 @@ async function runOnKubernetes(values: OperatorValues, logger: Logger): Promise<
     cluster: values.cluster ?? '',
     identity,
     defaultImage: values.workerImage,
-    leaseDurationMs: values.leaseDurationMs,
-    leaseRetryMs: values.leaseRetryMs,
+    leaseDurationMs: values.leaderElectLeaseDurationMs,
+    leaseRetryMs: values.leaderElectRetryPeriodMs,
     limits,
     createLinks: linksFactory(logger, new StreamMetrics(metrics)),
     watchProcess,
@@ -311,7 +317,7 @@ async function runOnKubernetes(values: OperatorValues, logger: Logger): Promise<
     streamId: randomId(),
     source: {
       controller: identity,
-      suspicionMs: limits.suspicionMs,
+      heartbeatTimeoutMs: limits.heartbeatTimeoutMs,
       controllerView: () => operator.controllerView(),
       active: () => operator.active(),
       backup,

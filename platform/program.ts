@@ -29,8 +29,8 @@ export interface StartedWith<S extends Settings> {
 }
 
 /**
- * Reads this process's settings. Exits after printing --help, and exits with code 2 after printing all errors
- * if the settings are invalid.
+ * Reads this process's settings, and prints a warning for each deprecated name. Exits after printing --help,
+ * and exits with code 2 after printing all errors if the settings are invalid.
  */
 export function readSettings<S extends Settings>(
   program: ProgramDescription,
@@ -48,6 +48,8 @@ export function readSettings<S extends Settings>(
     process.exit(0);
   }
   if (configuration.type === 'wrong') refuse(program.name, configuration.problems);
+  for (const message of configuration.deprecations)
+    process.stderr.write(`${program.name}: warning: ${message}\n`);
   const problems = check(configuration.values);
   if (problems.length > 0) refuse(program.name, problems);
   return configuration;

@@ -20,7 +20,7 @@ export const kvorumSecured: System = {
     const token = newToken();
     const access = `${folder}-access.yaml`;
     writeFileSync(access, rulesFor(token));
-    const processes = startLauncher(folder, port, ['--tls', '--access', access]);
+    const processes = startLauncher(folder, port, ['--tls', '--access-policy-file', access]);
     const { workers } = await whenReplicated(processes, port);
     const credentials = {
       ca: readFileSync(path.join(folder, 'tls', 'ca.crt'), 'utf8'),

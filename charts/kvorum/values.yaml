@@ -127,7 +127,7 @@ operator:
   affinity: {}
   # Name of a PriorityClass for the operator's pods.
   priorityClassName: ''
-  # Further environment variables, for settings that have no value here: [{name: KVORUM_LEASE_DURATION, value: 10s}]
+  # Further environment variables, for settings that have no value here: [{name: KVORUM_LEADER_ELECT_LEASE_DURATION, value: 10s}]
   extraEnv: []
   podDisruptionBudget:
     # Keeps a drain of nodes from taking all operators at once. Without effect with one replica.

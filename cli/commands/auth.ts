@@ -8,7 +8,7 @@ import { writeData, writeJson } from '../output.js';
 import { storeOf } from '../connection/connection-options.js';
 import type { StoreOptions } from '../connection/connection-options.js';
 
-/** Prints a new token, followed by its hash for the `--access` file. Does not contact a cluster. */
+/** Prints a new token, followed by its hash for the `--access-policy-file` file. Does not contact a cluster. */
 export async function makeToken({ output }: StoreOptions): Promise<Ending> {
   const token = newToken();
   const tokenSha256 = hashOfToken(token);

@@ -61,7 +61,7 @@ export async function backup(options: BackupCommandOptions): Promise<Ending> {
   return phase === 'Partial' ? 'no' : 'notApplied';
 }
 
-/** Returns the backup target configured with `start --backup-to`, or null if there is none. */
+/** Returns the backup target configured with `start --backup-target`, or null if there is none. */
 export async function usualPlace(controller: string): Promise<string | null> {
   return (await ask<{ target: string | null }>(controller + backupsPath)).target;
 }
@@ -79,7 +79,8 @@ async function begin(controller: string, options: BackupCommandOptions): Promise
   const { to } = options;
   const credentials = credentialsFor(controller, options);
   if (to === undefined) return ask<Progress>(controller + backupsPath, {}, credentials);
-  if (/^\w+:\/\//.test(to)) throw new UsageError('--to takes a folder; others are set by start --backup-to');
+  if (/^\w+:\/\//.test(to))
+    throw new UsageError('--to takes a folder; others are set by start --backup-target');
   const folder = path.resolve(to);
   const proof = await proveFolder(folder).catch((error: unknown) => {
     throw new UsageError(`${folder} cannot be written to: ${(error as Error).message}`, { cause: error });

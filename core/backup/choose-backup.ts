@@ -75,7 +75,7 @@ export function chooseScope(
       const lastMs = Math.max(0, ...periods.map(({ toMs }) => toMs));
       return `${id} (last written ${time(lastMs)})`;
     });
-    const refused = `The target has backups of ${clusters.length} clusters. Select one with --store: ${list.join(', ')}.`;
+    const refused = `The target has backups of ${clusters.length} clusters. Select one with --source-cluster: ${list.join(', ')}.`;
     return { kind: 'request', refused };
   }
   const fork = forkAt(timelines, at).map((timeline) => {
@@ -84,7 +84,10 @@ export function chooseScope(
   });
   if (fork.length === 0) return { timelines };
   const problem = `${fork.length} copies of cluster ${clusters.join()} were backed up at the same time.`;
-  return { kind: 'request', refused: `${problem} Select a timeline with --store: ${fork.join(', ')}.` };
+  return {
+    kind: 'request',
+    refused: `${problem} Select a timeline with --source-cluster: ${fork.join(', ')}.`,
+  };
 }
 
 /** Returns the IDs of the clusters that these timelines belong to, sorted. */

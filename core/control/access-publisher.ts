@@ -43,6 +43,6 @@ export class AccessPublisher {
   ) {
     if (liveness === 'dead' || runId === '') return false;
     if (accessSentAt === -Infinity) return true;
-    return (access?.version ?? 0) < version && now - accessSentAt >= 2 * this.limits.heartbeatMs;
+    return (access?.version ?? 0) < version && now - accessSentAt >= 2 * this.limits.heartbeatIntervalMs;
   }
 }

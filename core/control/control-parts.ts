@@ -64,7 +64,7 @@ export class ControlParts {
     const { workers } = this;
     this.limits = limits;
     this.measured = options.measurements ?? new ControlMeasurements();
-    this.schedule = new PlanSchedule(limits.heartbeatMs);
+    this.schedule = new PlanSchedule(limits.heartbeatIntervalMs);
     this.stores = new StoreRegister(id, home, workers, emit);
     this.document = new RingDocument(clusterId, limits, this.stores, emit);
     this.shape = new DesiredShape(options, this.document, workers);

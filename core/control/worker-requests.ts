@@ -57,14 +57,14 @@ export class WorkerRequests {
 
   /** Periodically requests a complete report, because a heartbeat with a change may have been lost. */
   askAgain(facts: WorkerFacts, now: number): void {
-    const { heartbeatMs } = this.limits;
-    const pauseMs = facts.complete ? completeReportHeartbeats * heartbeatMs : heartbeatMs;
+    const { heartbeatIntervalMs } = this.limits;
+    const pauseMs = facts.complete ? completeReportHeartbeats * heartbeatIntervalMs : heartbeatIntervalMs;
     if (now - facts.reportAskedAt >= pauseMs) this.askForAll(facts, now);
   }
 
   /** Requests the highest promise of a worker that is reachable only by relay, and so sends no heartbeats. */
   askForRing(facts: WorkerFacts, now: number): void {
-    if (now - facts.reportAskedAt < this.limits.heartbeatMs) return;
+    if (now - facts.reportAskedAt < this.limits.heartbeatIntervalMs) return;
     facts.reportAskedAt = now;
     this.send(facts.id, { type: 'fetchRing', requestId: 0 });
   }
@@ -92,7 +92,7 @@ export class WorkerRequests {
     this.publish(now);
     for (const facts of this.workers.all()) {
       if (facts.liveness !== 'alive' || facts.ringVersion >= this.publishedVersion) continue;
-      if (now - facts.ringSentAt >= 2 * this.limits.heartbeatMs) this.sendRing(facts, now);
+      if (now - facts.ringSentAt >= 2 * this.limits.heartbeatIntervalMs) this.sendRing(facts, now);
     }
   }
 

@@ -52,9 +52,9 @@ export class Heartbeat {
 
   tick(): void {
     const { now, limits } = this.context;
-    const { heartbeatMs, tickMs } = limits;
+    const { heartbeatIntervalMs, tickIntervalMs } = limits;
     // Tolerate a slightly early tick: on an idle worker, the next tick is far away.
-    const isDue = now >= this.dueAt - tickMs / 2;
+    const isDue = now >= this.dueAt - tickIntervalMs / 2;
     // Report a change in disk pressure immediately. Disks tend to fill up together, and a partition must not
     // be moved to another full one.
     const { isHigh } = this.context.diskPressure;
@@ -62,7 +62,7 @@ export class Heartbeat {
     this.isWanted = false;
     this.toldDiskPressure = isHigh;
     // Keep a fixed schedule: a late or extra heartbeat does not shift later ones.
-    if (isDue) this.dueAt = Math.max(this.dueAt + heartbeatMs, now + heartbeatMs / 2);
+    if (isDue) this.dueAt = Math.max(this.dueAt + heartbeatIntervalMs, now + heartbeatIntervalMs / 2);
     for (const [controller, state] of this.context.controllers) this.send(controller, state);
     this.tellPeers();
     this.context.deleted.clear();

@@ -96,10 +96,10 @@ export class ReplicaMachine {
       const { context } = this;
       // The previous boot may have granted leases of the configured duration before that duration was
       // persisted.
-      const granted = Math.max(recovered.leaseMs, context.limits.leaseMs);
+      const granted = Math.max(recovered.leaseMs, context.limits.readLeaseDurationMs);
       context.quietUntil = recovered.leaseMs > 0 ? at.now + granted : at.now;
-      if (recovered.leaseMs < context.limits.leaseMs) {
-        context.submit({ type: 'lease', leaseMs: context.limits.leaseMs });
+      if (recovered.leaseMs < context.limits.readLeaseDurationMs) {
+        context.submit({ type: 'lease', leaseMs: context.limits.readLeaseDurationMs });
       }
       context.standing.opened(recovered);
       const home = homeOfRun(context.self.runId);

@@ -30,7 +30,7 @@ export class ReplicaTicks {
    * counts as activity.
    */
   scope(now: number): TickScope {
-    return this.plan.begin(now, this.parts.context.limits.leaseRenewalMs);
+    return this.plan.begin(now, this.parts.context.limits.readLeaseRenewIntervalMs);
   }
 
   tick(scope: TickScope): void {
@@ -81,6 +81,6 @@ export class ReplicaTicks {
   /** Attempts a small write. Success shows that the disk is writable again. */
   private probeDisk(): void {
     const { context } = this.parts;
-    context.submit({ type: 'lease', leaseMs: context.limits.leaseMs });
+    context.submit({ type: 'lease', leaseMs: context.limits.readLeaseDurationMs });
   }
 }

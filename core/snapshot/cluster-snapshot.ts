@@ -53,7 +53,7 @@ export interface ClusterHead {
   /** Estimated time until all partitions are fully replicated, in milliseconds, or null if unknown. */
   remainingMs: number | null;
   /** Time without heartbeats after which a worker is suspected, in milliseconds. */
-  suspicionMs: number;
+  heartbeatTimeoutMs: number;
   /** Absent in the snapshot of a standby operator. */
   backup?: BackupSnapshot;
 }

@@ -96,7 +96,7 @@ export function createApi(options: ApiOptions): Api {
     routes: new ServedRoutes(options.routes ?? dataRoutes, { service, limits, clock, metrics: requests }),
     service,
     refused: (method, status) => requests.counted(method, status),
-    others: createViewsApp({ ...options, ...shared, service, keyBytesMax: limits.keyBytesMax }),
+    others: createViewsApp({ ...options, ...shared, service, maxKeyBytes: limits.maxKeyBytes }),
     clock,
     bounds,
     tls,

@@ -66,37 +66,37 @@ function percentDecoded(text: string): Buffer | null {
 export function keyOf(
   path: string,
   parameters: ReadonlyMap<string, string>,
-  keyBytesMax: number,
+  maxKeyBytes: number,
   prefix = kvPrefix,
 ): Buffer {
   const inQuery = parameters.size === 0 ? undefined : parameters.get('key');
   if (path.length >= prefix.length) {
     if (inQuery !== undefined)
       throw malformedKey('it stands in the path and in ?key=, one of them is enough');
-    return parseKey(path, keyBytesMax, prefix);
+    return parseKey(path, maxKeyBytes, prefix);
   }
   if (inQuery === undefined) throw malformedKey('there is none, neither in the path nor in ?key=');
   if (inQuery === '') throw malformedKey('it is empty');
-  return checkedKey(Buffer.from(inQuery), keyBytesMax);
+  return checkedKey(Buffer.from(inQuery), maxKeyBytes);
 }
 
 /** Decodes the key that follows `prefix` in a path. Throws `malformed-key`. */
-export function parseKey(path: string, keyBytesMax: number, prefix = kvPrefix): Buffer {
+export function parseKey(path: string, maxKeyBytes: number, prefix = kvPrefix): Buffer {
   const encoded = path.slice(prefix.length);
   if (encoded.length === 0) throw malformedKey('it is empty');
   if (encoded.includes('#')) throw malformedKey('a # must be percent-encoded');
   // A byte takes at most three characters, so longer input can be rejected without decoding.
-  if (encoded.length > 3 * keyBytesMax)
-    throw malformedKey(`it is longer than ${keyBytesMax} bytes (--key-bytes-max)`);
+  if (encoded.length > 3 * maxKeyBytes)
+    throw malformedKey(`it is longer than ${maxKeyBytes} bytes (--max-key-bytes)`);
   const key = percentDecoded(encoded);
   if (key === null) throw malformedKey('a % is not followed by two hexadecimal digits');
-  return checkedKey(key, keyBytesMax);
+  return checkedKey(key, maxKeyBytes);
 }
 
 /** Returns `key` if it is valid UTF-8 without NUL and within the size limit. Throws `malformed-key`. */
-export function checkedKey(key: Buffer, keyBytesMax: number): Buffer {
-  if (key.length > keyBytesMax)
-    throw malformedKey(`it is ${key.length} bytes long, ${keyBytesMax} are allowed (--key-bytes-max)`);
+export function checkedKey(key: Buffer, maxKeyBytes: number): Buffer {
+  if (key.length > maxKeyBytes)
+    throw malformedKey(`it is ${key.length} bytes long, ${maxKeyBytes} are allowed (--max-key-bytes)`);
   if (key.includes(0)) throw malformedKey('it contains a zero byte');
   if (!isUtf8(key)) throw malformedKey('it is not UTF-8');
   return key;

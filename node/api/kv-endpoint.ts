@@ -21,13 +21,13 @@ export class KvEndpoint implements Endpoint<KeyCommand> {
     private readonly service: KvService,
     private readonly limits: Limits,
   ) {
-    this.bodyBytesMax = limits.valueBytesMax;
+    this.bodyBytesMax = limits.maxValueBytes;
   }
 
   bodyTooLarge(): KvorumError {
     return new KvorumError(
       'value-too-large',
-      `A value is at most ${this.bodyBytesMax} bytes (--value-bytes-max).`,
+      `A value is at most ${this.bodyBytesMax} bytes (--max-value-bytes).`,
     );
   }
 

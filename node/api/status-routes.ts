@@ -32,7 +32,7 @@ export interface ViewsOptions {
   views: Views;
   probes: Probes;
   metrics: Metrics;
-  keyBytesMax: number;
+  maxKeyBytes: number;
   faults: RequestFaults;
   guard: BrowserGuard;
   service: KvService;
@@ -114,7 +114,7 @@ function addRoutes(app: Express, options: ViewsOptions): void {
   });
   get(app, explainPath, async (request, response) => {
     const { path, query } = splitTarget(request.originalUrl);
-    const key = keyOf(path, parseQuery(query, ['key']), options.keyBytesMax, explainPrefix);
+    const key = keyOf(path, parseQuery(query, ['key']), options.maxKeyBytes, explainPrefix);
     const isOwn = request.get(ownViewField) !== undefined;
     permit(gate, request, { type: 'explain', key, isOwn });
     tell(response, known(await views.explain(key, isOwn ? 'own' : 'best')));

@@ -8,7 +8,7 @@
  * is retried only if it has an idempotency key, which makes the retry safe. After that, the only definite
  * outcomes are *applied* and an idempotency key conflict.
  *
- * The coordinator owns no clock, socket or timer. The caller must invoke `tick` every `limits.tickMs`.
+ * The coordinator owns no clock, socket or timer. The caller must invoke `tick` every `limits.tickIntervalMs`.
  */
 import { assert } from '../../core/assert.js';
 import { partitionOf } from '../../core/ring/hash.js';

@@ -77,7 +77,7 @@ export class ForwardedRequests {
     const size = message.value.length;
     const besides = operation.type === 'transaction' ? besideValueBytesMax : 0;
     const refusal =
-      size > limits.valueBytesMax + besides
+      size > limits.maxValueBytes + besides
         ? refused('unavailable', 'the value is too large')
         : this.refuse(message, size);
     if (refusal !== null) {

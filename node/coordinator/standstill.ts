@@ -19,10 +19,10 @@ export class Standstill {
   private overSince = -Infinity;
 
   constructor(
-    { idempotencyMs, idempotencyLeastMs }: Limits,
+    { idempotencyTtlMs, idempotencyMinTtlMs }: Limits,
     private tickedAt: number,
   ) {
-    this.longMs = longPart * Math.min(idempotencyMs, idempotencyLeastMs);
+    this.longMs = longPart * Math.min(idempotencyTtlMs, idempotencyMinTtlMs);
   }
 
   /** Records that the process is running. Called on every tick. */

@@ -147,14 +147,14 @@ export const replicationMetrics = {
   reads: counter(
     'kvorum_reads_total',
     'Reads answered here, by what gave the right to. lease: at once; round: after asking a quorum; replica: ' +
-      'by any replica, since the client allowed it. Many by round: leases are lost, nobody read for a while, or --reads confirmed.',
+      'by any replica, since the client allowed it. Many by round: leases are lost, nobody read for a while, or --read-mode quorum.',
     { path: ['lease', 'round', 'replica'] },
   ),
   primaries: gauge('kvorum_primaries', 'Partitions that this worker serves as primary.'),
   replicas: gauge('kvorum_replicas', 'Replicas that this worker holds.'),
   leases: gauge(
     'kvorum_leases_held',
-    'Partitions that this worker may read without asking. Below kvorum_primaries under reads: backups are slow; 0 with --reads confirmed.',
+    'Partitions that this worker may read without asking. Below kvorum_primaries under reads: backups are slow; 0 with --read-mode quorum.',
   ),
   clockJumps: counter(
     'kvorum_clock_jumps_total',

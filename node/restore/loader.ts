@@ -67,7 +67,7 @@ async function load(target: Target, order: RestoreOrder, task: LoaderTask): Prom
   // Remove temporary files left by a loader that was killed.
   rmSync(files, { recursive: true, force: true });
   const { partitions } = order;
-  const options = { partitions, rememberMs: limits.idempotencyMs };
+  const options = { partitions, rememberMs: limits.idempotencyTtlMs };
   const source = await StoreAt.open(target, order.folder, files, options);
   try {
     const { manifest, instantMs, highestEpoch } = source;

@@ -72,8 +72,8 @@ export class StoreRestorer implements Restorer {
 
   private start(wanted: string, order: RestoreOrder | null): void {
     const { dataDir, clusterId, limits, clock } = this.options;
-    const { idempotencyMs, idempotencyLeastMs, idempotencyKeysPerPartitionMax } = limits;
-    const remembered = { idempotencyMs, idempotencyLeastMs, idempotencyKeysPerPartitionMax };
+    const { idempotencyTtlMs, idempotencyMinTtlMs, maxIdempotencyKeysPerPartition } = limits;
+    const remembered = { idempotencyTtlMs, idempotencyMinTtlMs, maxIdempotencyKeysPerPartition };
     const whole: LoaderTask = { wanted, order, dataDir, clusterId, limits: remembered };
     const task = JSON.stringify(whole);
     if (this.task === task && (this.child !== null || clock.now() < this.restUntil)) return;

@@ -28,14 +28,14 @@ export function malformedBody(where: string, why: string): KvorumError {
 }
 
 /** Throws `malformed-body`, as all of these do. */
-export function keyIn(row: Readonly<Record<string, unknown>>, where: string, keyBytesMax: number): Buffer {
+export function keyIn(row: Readonly<Record<string, unknown>>, where: string, maxKeyBytes: number): Buffer {
   const { key } = row;
   if (typeof key !== 'string' || key === '') throw malformedBody(where, 'key is a text that is not empty');
   const bytes = textBytes(key, 'key', where);
-  if (bytes.length > keyBytesMax)
+  if (bytes.length > maxKeyBytes)
     throw malformedBody(
       where,
-      `the key is ${bytes.length} bytes long, ${keyBytesMax} are allowed (--key-bytes-max)`,
+      `the key is ${bytes.length} bytes long, ${maxKeyBytes} are allowed (--max-key-bytes)`,
     );
   if (bytes.includes(0)) throw malformedBody(where, 'the key contains a zero byte');
   return bytes;
@@ -49,10 +49,10 @@ export function valueIn(
   if ((value === undefined) === (base64 === undefined))
     throw malformedBody(where, 'it has either a value, which is text, or base64');
   const bytes = value === undefined ? bytesOfBase64(base64, where) : textBytes(value, 'value', where);
-  if (bytes.length > limits.valueBytesMax)
+  if (bytes.length > limits.maxValueBytes)
     throw new KvorumError(
       'value-too-large',
-      `Nothing was applied: ${where}: the value is ${bytes.length} bytes long, ${limits.valueBytesMax} are allowed (--value-bytes-max).`,
+      `Nothing was applied: ${where}: the value is ${bytes.length} bytes long, ${limits.maxValueBytes} are allowed (--max-value-bytes).`,
     );
   return bytes;
 }

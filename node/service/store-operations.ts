@@ -122,7 +122,7 @@ export function transactionOperation(
   const { conditions, operations, reads } = transaction;
   const key = operations[0]?.key ?? conditions[0]?.key ?? reads[0] ?? noValue;
   const value = encodeTransaction(transaction);
-  if (value.length > limits.valueBytesMax + besideValueBytesMax)
+  if (value.length > limits.maxValueBytes + besideValueBytesMax)
     throw new KvorumError('body-too-large', 'Nothing was applied: the transaction is too large.');
   const fields = { key, value, contentType: '', precondition: unconditional, idempotencyKey };
   const operation: WriteOperation = { type: 'transaction', ...fields };

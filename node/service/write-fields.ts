@@ -21,7 +21,7 @@ export const deleteFields = ['key', 'ifMatch', 'ifNoneMatch'];
 export function parsePut(row: Fields, where: string, limits: Limits): Put {
   const put: Put = {
     type: 'put',
-    key: keyIn(row, where, limits.keyBytesMax),
+    key: keyIn(row, where, limits.maxKeyBytes),
     value: valueIn(row, where, limits),
     contentType: typeIn(row, where),
     condition: parseCondition(row, where),

@@ -79,7 +79,7 @@ function wantedTarget(
   const { folder, proof } = (body ?? {}) as Record<string, unknown>;
   if (folder === undefined) {
     if (usual !== null) return usual;
-    throw new KvorumError('malformed-body', 'Name a folder: the store was started without --backup-to.');
+    throw new KvorumError('malformed-body', 'Name a folder: the store was started without --backup-target.');
   }
   const spec = typeof folder === 'string' ? parseTarget(folder) : null;
   if (spec === null || !('folder' in spec) || !path.isAbsolute(spec.folder))

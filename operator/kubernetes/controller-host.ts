@@ -132,7 +132,7 @@ export class ControllerHost {
     const { timers, limits } = this.options;
     const giveUpAt = timers.now() + withinMs;
     while (this.running?.controller.finish() === false && timers.now() < giveUpAt) {
-      await new Promise<void>((resolve) => timers.after(limits.tickMs, resolve));
+      await new Promise<void>((resolve) => timers.after(limits.tickIntervalMs, resolve));
     }
   }
 
@@ -209,7 +209,7 @@ export class ControllerHost {
       measurements,
       observe: note,
       stop: (reason) => note({ message: 'the controller does nothing more', fields: { reason } }),
-      wake: () => wait(limits.tickMs),
+      wake: () => wait(limits.tickIntervalMs),
     });
     own.controller = controller;
     const running: Running = {
@@ -221,15 +221,15 @@ export class ControllerHost {
       cancelTick: () => undefined,
     };
     const tick = () => {
-      wait(limits.tickMs);
+      wait(limits.tickIntervalMs);
       const state = controller.tick();
-      if (state === 'idle' && this.running === running) wait(idleTicks * limits.tickMs);
+      if (state === 'idle' && this.running === running) wait(idleTicks * limits.tickIntervalMs);
     };
     const wait = (pauseMs: number) => {
       running.cancelTick();
       running.cancelTick = timers.after(pauseMs, tick);
     };
-    wait(limits.tickMs);
+    wait(limits.tickIntervalMs);
     if (this.access !== null) controller.accessChanged(this.access);
     controller.start();
     return running;
@@ -247,7 +247,7 @@ export class ControllerHost {
       owner: ownerReference(cluster),
       // The controller's own timeout is shorter but grows after timeouts. This caps how long a request stays
       // open.
-      timeoutMs: 4 * limits.casMs,
+      timeoutMs: 4 * limits.ringUpdateTimeoutMs,
     });
   }
 }

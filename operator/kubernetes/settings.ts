@@ -46,18 +46,19 @@
  *   KVORUM_PEER_PORT       7400
  *   KVORUM_OPS_PORT        8082
  *   KVORUM_LOG_FORMAT      json
- *   KVORUM_LINGER          5s
- *   KVORUM_WAIT_FOR_ACCESS true: the operator supplies the access policy
- *   KVORUM_HEARTBEAT, KVORUM_SUSPICION, KVORUM_COPIES_MAX, KVORUM_COPY_BYTES_PER_SECOND_MAX: from the spec
+ *   KVORUM_SHUTDOWN_DELAY  5s
+ *   KVORUM_WAIT_FOR_ACCESS_POLICY
+ *                          true: the operator supplies the access policy
+ * Heartbeat and transfer settings come from the spec. Renamed variables are also set under their 0.2.0 names.
  */
 import { duration, text } from '../../platform/configuration/setting.js';
 
-const group = 'On Kubernetes:';
+const group = 'Kubernetes:';
 const objectName = /^[a-z0-9]([-a-z0-9.]{0,251}[a-z0-9])?$/;
 
 export const kubernetesSettings = {
   cluster: text({
-    description: 'name of the KvorumCluster to look after',
+    description: 'name of the KvorumCluster to manage (required)',
     placeholder: 'NAME',
     default: null,
     pattern: objectName,
@@ -65,7 +66,7 @@ export const kubernetesSettings = {
     group,
   }),
   namespace: text({
-    description: "its namespace; the pod's own, or that of the kubeconfig's context, if not given",
+    description: 'namespace of the KvorumCluster (default: that of the pod, or of the kubeconfig context)',
     placeholder: 'NAME',
     default: null,
     pattern: objectName,
@@ -73,32 +74,32 @@ export const kubernetesSettings = {
     group,
   }),
   podName: text({
-    description: "who this process is in the Lease; the host's name if not given",
+    description: 'identity of this process in leader election (default: host name and process ID)',
     placeholder: 'NAME',
     default: null,
     group,
   }),
   workerImage: text({
-    description: 'image of the workers where the KvorumCluster names none',
+    description: 'container image of the workers if the KvorumCluster has no spec.image',
     placeholder: 'IMAGE',
     default: null,
     group,
   }),
   crdFile: text({
     description:
-      "the KvorumCluster CRD, applied with the CRDs in its directory if they are outdated; 'none' never writes CRDs",
+      'file with the KvorumCluster CRD; outdated CRDs are updated from its directory; none disables CRD updates',
     placeholder: 'FILE',
     default: 'charts/kvorum/crds/kvorumclusters.yaml',
     group,
   }),
-  leaseDurationMs: duration({
-    description: 'a second operator takes over when the active one has not renewed its Lease for so long',
+  leaderElectLeaseDurationMs: duration({
+    description: 'time after the last Lease renewal at which a standby operator takes over',
     defaultMs: 6_000,
     range: { min: 1_000, max: 60_000 },
     group,
   }),
-  leaseRetryMs: duration({
-    description: 'how often the Lease is renewed, or looked at by who waits for it',
+  leaderElectRetryPeriodMs: duration({
+    description: 'interval at which the active operator renews the Lease and standby operators check it',
     defaultMs: 1_000,
     range: { min: 100, max: 10_000 },
     group,
@@ -109,7 +110,10 @@ export const kubernetesSettings = {
  * Validates the Lease timing. If the Lease is too short to be renewed in time, its holder keeps stepping
  * down.
  */
-export function leaseProblems(values: { leaseDurationMs: number; leaseRetryMs: number }): string[] {
-  if (values.leaseDurationMs >= 3 * values.leaseRetryMs) return [];
-  return ['--lease-duration must be at least three times --lease-retry'];
+export function leaseProblems(values: {
+  leaderElectLeaseDurationMs: number;
+  leaderElectRetryPeriodMs: number;
+}): string[] {
+  if (values.leaderElectLeaseDurationMs >= 3 * values.leaderElectRetryPeriodMs) return [];
+  return ['--leader-elect-lease-duration must be at least three times --leader-elect-retry-period'];
 }

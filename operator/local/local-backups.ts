@@ -19,14 +19,14 @@ export function backupsOf(
 ) {
   const { backups, log } = controller;
   const authorize = backupAuthorizer(keys, () => controller.status().workers.map(({ url }) => url));
-  const { backupEncryptTo: recipients } = values;
-  const place = parseTarget(values.backupTo);
+  const { backupRecipients: recipients } = values;
+  const place = parseTarget(values.backupTarget);
   const target = place === null ? null : encryptedTo(place, recipients);
-  const schedule = { times: values.backupAt, keep: parseKeep(values.backupKeep) };
+  const schedule = { times: values.backupSchedule, keep: parseKeep(values.backupRetention) };
   measured.backups.hasTarget = target !== null;
   const scheduled =
     target === null ? null : new ScheduledBackups({ target, ...schedule }, backups, timers, measured.backups);
-  const { backupLogEveryMs: everyMs, backupLogKeepMs: keepMs } = values;
+  const { logArchiveIntervalMs: everyMs, logArchiveRetentionMs: keepMs } = values;
   log.want(target === null ? null : { target, everyMs, keepMs });
   scheduled?.start();
   return { authorize, backups, scheduled, target, recipients, log: measured.log };

@@ -19,7 +19,7 @@ import type { WorkerActivities } from './worker-activities.js';
 export interface SnapshotSource {
   /** ID of this controller or operator. */
   controller: string;
-  suspicionMs: number;
+  heartbeatTimeoutMs: number;
   /**
    * Returns the controller's state, or null if another operator is active or the cluster does not exist yet.
    */
@@ -194,7 +194,7 @@ export class SnapshotFeed {
         ...seen.head,
         controller: source.controller,
         active: source.active(),
-        suspicionMs: source.suspicionMs,
+        heartbeatTimeoutMs: source.heartbeatTimeoutMs,
         remainingMs: roughly(this.estimate.remainingMs(now, left)),
         ...(controllerView === null || source.backup === undefined ? {} : { backup: source.backup() }),
       },

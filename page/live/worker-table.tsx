@@ -145,7 +145,7 @@ function Cell({ name, mark = '', children }: CellProps) {
 function Heard({ index }: { index: number }) {
   const age = ages.value[index] ?? null;
   return (
-    <Cell name="heard" mark={age !== null && age > head.value.suspicionMs ? 'late' : ''}>
+    <Cell name="heard" mark={age !== null && age > head.value.heartbeatTimeoutMs ? 'late' : ''}>
       {age === null ? minus : age < 1_000 ? 'now' : `${duration(age)} ago`}
     </Cell>
   );

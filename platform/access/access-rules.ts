@@ -29,6 +29,20 @@ export interface AccessRules {
   rejected?: string | undefined;
 }
 
+/**
+ * The serialized names that differ from the names in code. Workers store the policy, and those of release
+ * 0.2.0 know only these names.
+ */
+const storedNames: Partial<Record<AuthMode | AuditLevel, string>> = {
+  disabled: 'open',
+  permissive: 'observe',
+  none: 'off',
+};
+
+function storedName(name: AuthMode | AuditLevel): string {
+  return storedNames[name] ?? name;
+}
+
 /** Returns the policy of a cluster that is configured with an access file. */
 export function rulesOfFile(grants: readonly Grant[]): AccessRules {
   return { mode: 'enforce', grants, issuers: [] };
@@ -39,8 +53,8 @@ export function formatRules({ mode, audit, grants, issuers, tls, rejected }: Acc
   const byName = <T>(items: readonly T[], name: (item: T) => string) =>
     [...items].sort((a, b) => (name(a) < name(b) ? -1 : 1));
   return JSON.stringify({
-    mode,
-    audit,
+    mode: storedName(mode),
+    audit: audit === undefined ? undefined : storedName(audit),
     tls,
     rejected,
     grants: byName(grants, ({ name }) => name).map(formatted),
@@ -92,8 +106,8 @@ export function readRules(text: string): ReadRules {
     }
   });
   // Fail closed on an unknown mode, which a later release may have introduced.
-  const mode = authModes.find((known) => known === document.mode) ?? 'enforce';
-  const audit = auditLevels.find((known) => known === document.audit);
+  const mode = authModes.find((known) => storedName(known) === document.mode) ?? 'enforce';
+  const audit = auditLevels.find((known) => storedName(known) === document.audit);
   const tls =
     document.tls === undefined ? undefined : (tlsModes.find((known) => known === document.tls) ?? 'required');
   const issuers = issuersIn(document.issuers);

@@ -1,3 +1,3 @@
 /** The audit levels, which select the requests to log: none, rejected ones, also writes, or all. */
-export const auditLevels = ['off', 'denied', 'writes', 'all'] as const;
+export const auditLevels = ['none', 'denied', 'writes', 'all'] as const;
 export type AuditLevel = (typeof auditLevels)[number];

@@ -1,10 +1,10 @@
-/** The setting with which an administrator confirms data loss, using a code from the controller's status. */
+/** The setting with which an administrator confirms data loss, using a token from the controller's status. */
 import { text } from './setting.js';
 
 export const acceptLossSetting = text({
-  description: 'accepts the loss that the status tells of under this code',
+  description: 'confirm the data loss that the controller status reports with this token',
   default: '',
-  placeholder: 'CODE',
+  placeholder: 'TOKEN',
   pattern: /^([0-9a-f]{4}-[0-9a-f]{4})?$/,
-  expected: 'a code from acceptableLoss in the controller’s status',
+  expected: 'the token from unconfirmedDataLoss in the controller status',
 });

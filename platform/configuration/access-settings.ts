@@ -3,13 +3,13 @@ import { auditLevels } from '../access/audit-log.js';
 import { choice, text } from './setting.js';
 
 export const accessSettings = {
-  access: text({
-    description: 'file that says who may do what; without it whoever reaches the store may do everything',
+  accessPolicyFile: text({
+    description: 'YAML file with the access policy; without one, authentication is disabled',
     default: '',
     placeholder: 'FILE',
   }),
-  audit: choice({
-    description: 'with --access: what of requests is written down, who asked and for which keys',
+  auditLevel: choice({
+    description: 'requests to record in the audit log when access control is enabled',
     default: 'denied',
     choices: auditLevels,
   }),

@@ -13,7 +13,7 @@ export const credentialsVariable = 'KVORUM_BACKUP_CREDENTIALS';
 
 export const backupIdentitySetting = {
   backupIdentity: text({
-    description: 'file with the private key of age, for backups that are encrypted',
+    description: 'file with the age private key that decrypts backups',
     default: '',
     placeholder: 'FILE',
     group: 'Backups:',

@@ -5,40 +5,42 @@ const group = 'Backups:';
 const count = '(last|hourly|daily|weekly|monthly|yearly)=\\d{1,4}';
 
 export const backupSettings = {
-  backupTo: text({
-    description: 'where backups go: a folder, or s3://BUCKET/PREFIX; none are made if it is left out',
+  backupTarget: text({
+    description: 'directory or s3://BUCKET/PREFIX for scheduled backups; without one, they are disabled',
     default: '',
     placeholder: 'TARGET',
     group,
   }),
-  backupAt: text({
-    description: 'when, as cron writes it: minute hour day month weekday, in UTC',
+  backupSchedule: text({
+    description: 'backup schedule as a cron expression (minute hour day month weekday), in UTC',
     default: '17 3 * * *',
-    placeholder: 'TIMES',
+    placeholder: 'CRON',
     group,
   }),
-  backupKeep: text({
-    description: 'good backups that stay, of: last hourly daily weekly monthly yearly',
+  backupRetention: text({
+    description:
+      'number of successful backups to retain per period: last, hourly, daily, weekly, monthly, yearly',
     default: 'daily=7,weekly=4,monthly=6',
     placeholder: 'COUNTS',
     pattern: new RegExp(`^${count}(,${count})*$`),
     expected: 'counts such as daily=7,weekly=4',
     group,
   }),
-  backupEncryptTo: listOf({
-    description: 'public keys of age, separated by commas: whoever has a private one can read the backups',
+  backupRecipients: listOf({
+    description:
+      'comma-separated age public keys with which to encrypt backups; without any, backups are not encrypted',
     placeholder: 'KEYS',
     parseItem: recipientOf,
     group,
   }),
-  backupLogEveryMs: duration({
-    description: 'how often what was written since the last backup follows it to its target',
+  logArchiveIntervalMs: duration({
+    description: 'interval at which committed writes are archived to the backup target',
     defaultMs: 60_000,
     range: { min: 1_000, max: 3_600_000 },
     group,
   }),
-  backupLogKeepMs: duration({
-    description: 'any instant of so long can be restored; 0: only those of the backups',
+  logArchiveRetentionMs: duration({
+    description: 'length of the point-in-time recovery window; 0 disables the log archive',
     defaultMs: 7 * 86_400_000,
     range: { min: 0, max: 366 * 86_400_000 },
     group,

@@ -1,6 +1,7 @@
 /** Parses command-line options and generates help text from a table of settings, using commander. */
 import { Command, CommanderError, Option } from 'commander';
-import { fileNames, flagNames, kebabCase } from './setting-name.js';
+import { acceptedNames } from './deprecated-settings.js';
+import { flagName } from './setting-name.js';
 import type { Setting, Settings } from './setting.js';
 
 export interface ProgramDescription {
@@ -15,6 +16,7 @@ export interface ProgramDescription {
   version?: string;
 }
 
+/** A parsed command line. `texts` holds the value of each given flag, by its name in camel case. */
 export type CommandLine =
   | { type: 'values'; texts: Map<string, string>; configFile: string | null }
   | { type: 'help'; text: string }
@@ -33,17 +35,16 @@ export function parseCommandLine(
     .allowExcessArguments(false)
     .exitOverride()
     .configureOutput({ writeOut: (text) => (printed += text), writeErr: () => undefined })
-    .helpOption('-h, --help', 'shows this');
-  if (program.version !== undefined) command.version(program.version, '--version', 'shows the version');
+    .helpOption('-h, --help', 'show this help');
+  if (program.version !== undefined) command.version(program.version, '--version', 'show the version');
   command.addOption(
-    new Option('--config <FILE>', 'YAML or JSON file with settings (KVORUM_CONFIG)').helpGroup('Options:'),
+    new Option('--config <FILE>', 'read settings from a YAML or JSON file').helpGroup('Options:'),
   );
-  const keyOf = new Map<string, string>();
   for (const [key, setting] of Object.entries(settings)) {
-    addSetting(command, keyOf, key, setting, !usual.includes(key));
+    addSetting(command, key, setting, !usual.includes(key));
   }
   const more = Object.keys(settings).length - usual.length;
-  if (more > 0) command.option('--help-all', `shows the other ${more} options too`);
+  if (more > 0) command.option('--help-all', `show all options, including ${more} advanced ones`);
   command.addHelpText('after', closingOf(program));
   try {
     command.parse(isAllAsked ? ['--help'] : [...commandArguments], { from: 'user' });
@@ -53,18 +54,12 @@ export function parseCommandLine(
     if (isAnswered) return { type: 'help', text: printed };
     return { type: 'wrong', problem: error.message.replace(/^error: /, '') };
   }
-  return collect(command, keyOf);
+  return collect(command);
 }
 
-function addSetting(
-  command: Command,
-  keyOf: Map<string, string>,
-  key: string,
-  setting: Setting<unknown>,
-  isHidden: boolean,
-): void {
-  const shown = setting.defaultText === null ? '' : ` (default: ${setting.defaultText})`;
-  for (const [index, flag] of flagNames(key).entries()) {
+function addSetting(command: Command, key: string, setting: Setting<unknown>, isHidden: boolean): void {
+  const shown = (setting.defaultText ?? '') === '' ? '' : ` (default: ${setting.defaultText})`;
+  for (const [index, flag] of acceptedNames(key).map(flagName).entries()) {
     const isSwitch = setting.placeholder === '';
     const form = isSwitch && setting.defaultValue === true ? flag.replace('--', '--no-') : flag;
     const value = setting.textAlone === undefined ? `<${setting.placeholder}>` : `[${setting.placeholder}]`;
@@ -76,38 +71,25 @@ function addSetting(
     command.addOption(option.helpGroup(setting.group).hideHelp(isHidden || index > 0));
     if (isSwitch) command.addOption(new Option(opposite(form)).hideHelp());
   }
-  for (const name of fileNames(key)) keyOf.set(attributeName(name), key);
 }
 
 function opposite(form: string): string {
   return form.startsWith('--no-') ? form.replace('--no-', '--') : form.replace('--', '--no-');
 }
 
-/** Returns the property name under which commander reports the option. */
-function attributeName(name: string): string {
-  return kebabCase(name).replace(/-([a-z])/g, (_, letter: string) => letter.toUpperCase());
-}
-
-function collect(command: Command, keyOf: Map<string, string>): CommandLine {
+function collect(command: Command): CommandLine {
   const texts = new Map<string, string>();
-  let configFile: string | null = null;
   for (const [name, value] of Object.entries(command.opts<Record<string, string | boolean>>())) {
-    if (command.getOptionValueSource(name) !== 'cli') continue;
-    const key = keyOf.get(name);
-    if (name === 'config') configFile = String(value);
-    if (key === undefined) continue;
-    if (texts.has(key)) {
-      return { type: 'wrong', problem: `${flagNames(key).join(' and ')} are one setting: give it once` };
-    }
-    texts.set(key, String(value));
+    if (command.getOptionValueSource(name) === 'cli') texts.set(name, String(value));
   }
-  return { type: 'values', texts, configFile };
+  return { type: 'values', texts, configFile: texts.get('config') ?? null };
 }
 
 function closingOf(program: ProgramDescription): string {
   return `
-Times take a unit (500ms, 10s, 2m; a plain number is milliseconds), sizes too (64KiB, 8MiB).
-Each option can also be given as KVORUM_… in the environment (--data-dir: KVORUM_DATA_DIR) or in a
-file (dataDir:). The command line goes before the environment, the environment before the file.
+TIME is a duration such as 500ms, 10s, 2m, 1h or 7d. A number without a unit means milliseconds.
+SIZE is a size such as 64KiB, 8MiB or 1GiB. A number without a unit means bytes.
+Every option is also an environment variable and a configuration file key: --data-dir is
+KVORUM_DATA_DIR and dataDir. Flags override variables, and variables override the file.
 ${program.closing ?? ''}`;
 }

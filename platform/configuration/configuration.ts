@@ -7,7 +7,8 @@
  */
 import { parse as parseYaml } from 'yaml';
 import { parseCommandLine } from './command-line.js';
-import { environmentNames, environmentPrefix, fileNames, flagNames } from './setting-name.js';
+import { acceptedNames, currentValue } from './deprecated-settings.js';
+import { environmentName, environmentPrefix, fileNames, flagName } from './setting-name.js';
 import { SettingError } from './setting.js';
 import type { ProgramDescription } from './command-line.js';
 import type { Settings, Values } from './setting.js';
@@ -29,6 +30,8 @@ export type Configuration<S extends Settings> =
       /** The unparsed text of each explicitly given setting, by key. */
       given: ReadonlyMap<string, string>;
       warnings: string[];
+      /** One message for each setting that was given only under a deprecated name. */
+      deprecations: string[];
     }
   | { type: 'help'; text: string }
   | { type: 'wrong'; problems: string[] };
@@ -43,6 +46,7 @@ interface Sources {
   given: Map<string, Given>;
   problems: string[];
   warnings: string[];
+  deprecations: string[];
 }
 
 export function readConfiguration<S extends Settings>(
@@ -53,19 +57,50 @@ export function readConfiguration<S extends Settings>(
   const commandLine = parseCommandLine(program, settings, input.commandArguments);
   if (commandLine.type === 'help') return commandLine;
   if (commandLine.type === 'wrong') return { type: 'wrong', problems: [commandLine.problem] };
-  const sources: Sources = { given: new Map(), problems: [], warnings: [] };
+  const sources: Sources = { given: new Map(), problems: [], warnings: [], deprecations: [] };
   // Read the sources from lowest to highest precedence: later ones overwrite earlier ones.
   const configFile = commandLine.configFile ?? input.environment[`${environmentPrefix}CONFIG`] ?? '';
   if (configFile !== '') readFileInto(sources, settings, configFile, input.readFile);
   readEnvironmentInto(sources, settings, input.environment);
-  for (const [key, text] of commandLine.texts) {
-    sources.given.set(key, { text, origin: flagNames(key)[0] ?? key });
-  }
+  merge(sources, settings, (name) => commandLine.texts.get(name), flagName);
   return judge(settings, sources);
 }
 
+/**
+ * Adds the settings of one source. A setting may appear under several of its names if the values are equal,
+ * because the operator passes both the current and the deprecated variable to pods.
+ *
+ * @param lookUp - Returns the value that the source has for a file key.
+ * @param originOf - Returns the spelling of a file key in the source.
+ */
+function merge(
+  sources: Sources,
+  settings: Settings,
+  lookUp: (name: string) => string | undefined,
+  originOf: (name: string) => string,
+): void {
+  for (const key of Object.keys(settings)) {
+    const current = fileNames(key);
+    const [first, ...others] = acceptedNames(key).flatMap((name) => {
+      const text = lookUp(name);
+      if (text === undefined) return [];
+      const isDeprecated = !current.includes(name);
+      return { text: isDeprecated ? currentValue(key, text) : text, origin: originOf(name), isDeprecated };
+    });
+    if (first === undefined) continue;
+    const conflicting = others.find(({ text }) => text !== first.text);
+    if (conflicting !== undefined)
+      sources.problems.push(
+        `${first.origin} and ${conflicting.origin} are the same setting; specify only one`,
+      );
+    if (first.isDeprecated)
+      sources.deprecations.push(`${first.origin} is deprecated; use ${originOf(current[0] ?? key)}`);
+    sources.given.set(key, first);
+  }
+}
+
 function judge<S extends Settings>(settings: S, sources: Sources): Configuration<S> {
-  const { given, problems, warnings } = sources;
+  const { given, problems, warnings, deprecations } = sources;
   const values: Record<string, unknown> = {};
   for (const [key, setting] of Object.entries(settings)) {
     const found = given.get(key);
@@ -78,7 +113,7 @@ function judge<S extends Settings>(settings: S, sources: Sources): Configuration
   }
   if (problems.length > 0) return { type: 'wrong', problems };
   const texts = new Map([...given].map(([key, { text }]) => [key, text]));
-  return { type: 'values', values: values as Values<S>, given: texts, warnings };
+  return { type: 'values', values: values as Values<S>, given: texts, warnings, deprecations };
 }
 
 function readFileInto(
@@ -99,16 +134,17 @@ function readFileInto(
     sources.problems.push(`config file ${path} must hold names and values`);
     return;
   }
-  const keyOf = new Map(Object.keys(settings).flatMap((key) => fileNames(key).map((name) => [name, key])));
+  const known = new Set(Object.keys(settings).flatMap(acceptedNames));
+  const originOf = (name: string) => `${path}: ${name}`;
+  const texts = new Map<string, string>();
   for (const [name, value] of Object.entries(document)) {
-    const origin = `${path}: ${name}`;
-    const key = keyOf.get(name);
     const text = textOf(value);
-    if (key === undefined) sources.problems.push(`${origin} is not a setting of this program`);
-    else if (text === null) sources.problems.push(`${origin} must be a plain value or a list of them`);
-    else if (sources.given.has(key)) sources.problems.push(`${origin} stands there twice`);
-    else sources.given.set(key, { text, origin });
+    if (!known.has(name)) sources.problems.push(`${originOf(name)} is not a setting of this program`);
+    else if (text === null)
+      sources.problems.push(`${originOf(name)} must be a plain value or a list of them`);
+    else texts.set(name, text);
   }
+  merge(sources, settings, (name) => texts.get(name), originOf);
 }
 
 function firstLine(error: unknown): string {
@@ -130,15 +166,8 @@ function readEnvironmentInto(
   settings: Settings,
   environment: ConfigurationInput['environment'],
 ): void {
-  const known = new Set([`${environmentPrefix}CONFIG`]);
-  for (const key of Object.keys(settings)) {
-    const names = environmentNames(key);
-    const set = names.filter((name) => environment[name] !== undefined);
-    names.forEach((name) => known.add(name));
-    if (set.length > 1) sources.problems.push(`${set.join(' and ')} are one setting: give it once`);
-    const [origin] = set;
-    if (origin !== undefined) sources.given.set(key, { text: environment[origin] ?? '', origin });
-  }
+  merge(sources, settings, (name) => environment[environmentName(name)], environmentName);
+  const known = new Set(['config', ...Object.keys(settings).flatMap(acceptedNames)].map(environmentName));
   // Unknown variables cause only a warning: they may belong to another Kvorum process, and Kubernetes injects
   // variables for Services.
   for (const name of Object.keys(environment)) {

@@ -6,7 +6,8 @@ const hostName = /^(?:\*|[\w.-]{1,253}|\[[\da-fA-F:.]+\])$/;
 
 export const doorSettings = {
   allowedHosts: listOf({
-    description: 'names besides localhost by which clients on this machine may ask; * for any',
+    description:
+      'comma-separated host names, in addition to localhost, that local clients may send in the Host header; * allows all',
     placeholder: 'NAMES',
     parseItem(text) {
       if (hostName.test(text)) return text;
@@ -14,7 +15,8 @@ export const doorSettings = {
     },
   }),
   allowedOrigins: listOf({
-    description: 'other sites whose pages may use the interface, like https://app.example; * for any',
+    description:
+      'comma-separated origins that may send cross-origin requests (CORS), such as https://app.example; * allows all',
     placeholder: 'ORIGINS',
     parseItem(text) {
       if (origin.test(text)) return text;

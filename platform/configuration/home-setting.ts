@@ -5,7 +5,7 @@
 import { text } from './setting.js';
 
 export const homeSetting = text({
-  description: 'id of the place that holds the ring document; streams from another one are refused',
+  description: 'ID of this deployment; connections from peers with another ID, such as a clone, are rejected',
   default: '',
   placeholder: 'ID',
   pattern: /^[\w-]{0,64}$/,

@@ -3,7 +3,7 @@ import { text } from './setting.js';
 
 export const keySettings = {
   clusterKeyFile: text({
-    description: 'file with the key that authenticates the processes of the cluster to each other',
+    description: 'file with the cluster key, which authenticates and encrypts peer connections (required)',
     default: '',
     placeholder: 'FILE',
   }),

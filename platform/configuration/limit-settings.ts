@@ -7,45 +7,50 @@ import type { Range, Setting } from './setting.js';
 export type LimitSettings = { [K in keyof Limits]: Setting<number> };
 
 const descriptions: Record<keyof Limits, string> = {
-  leaseMs: 'how long a backup lets the primary answer reads without asking',
-  leaseRenewalMs: 'how often a primary whose keys are read renews its leases',
-  leaseIdleMs: 'a partition nobody has read for this long renews no leases',
-  idleRenewalMs: 'how often a primary speaks to the backups of an idle partition',
-  leaseMarginMs: 'taken off each lease for clocks that run at different rates',
-  requestDeadlineMs: 'how long a request may take before it is given up',
-  heartbeatMs: 'how often a worker reports to the controller',
-  suspicionMs: 'silence after which the controller probes a worker',
-  probeMs: 'how long one probe may take',
-  probesMax: 'probes without an answer before a worker counts as dead',
-  replacementDelayMs: 'how long a worker may be away before its replicas are rebuilt elsewhere',
-  peerSilentMs:
-    'silence after which a stream between two processes is closed; a silent primary fails over no sooner',
-  peerConnectMs: 'how long connecting to a process may take, before it says hello',
-  casMs: 'how long the ring store may take for one change',
-  fenceMs: 'how long the controller waits for promises',
-  syncProgressMs: 'a sync without progress is given up after this',
-  commitReadyMs: 'partitions of a batch that are ready wait at most this for the rest',
-  holdMs: 'how long a planned move may hold writes back',
-  tickMs: 'how often the machines are woken without a message',
-  logBytesPerPartitionMax: 'log kept for replicas that lag behind, per partition',
-  historyBytes: 'log of one worker kept for those who watch, while there is room',
-  peerQueueBytesMax: 'what waits to be sent to one peer before its stream is dropped; 32 MiB at least',
-  uncommittedEntriesMax: 'writes of one partition that are under way',
-  uncommittedBytesMax: 'bytes of the writes of one partition that are under way',
-  applyDelayMs: 'how long writes are gathered before the table takes them',
-  applyLagBytesMax: 'bytes that the table may lag behind the log; 32 MiB at least',
-  applyLagEntriesMax: 'committed entries that the table may lag behind the log',
-  knownRowsBytesMax: 'bytes of keys and values that primaries remember, to spare looking into the table',
-  syncBytesMax: 'largest gap filled from the log; a larger one is a full copy',
-  idempotencyMs: 'how long an idempotency key is remembered',
-  idempotencyKeysPerPartitionMax: 'idempotency keys remembered per partition, but for young ones',
-  idempotencyLeastMs: 'how long an idempotency key is remembered however many there are',
-  rollbackWindowMs: 'how long after an upgrade one can go back to the release before',
-  copiesMax: 'full copies at once',
-  copyBytesPerSecondMax: 'bytes per second of full copies',
-  diskReserveBytes: 'writes are refused while the disk has less room; on a small disk a twentieth of it',
-  keyBytesMax: 'longest key',
-  valueBytesMax: 'largest value',
+  readLeaseDurationMs: 'duration of the read lease that a follower grants to its primary',
+  readLeaseRenewIntervalMs: 'interval at which a primary renews its read leases',
+  readLeaseIdleTimeoutMs: 'time without reads after which a partition stops renewing its read lease',
+  idleHeartbeatIntervalMs:
+    'interval between heartbeats from the primary of an idle partition to its followers',
+  readLeaseMarginMs: 'safety margin subtracted from each read lease to allow for clock drift',
+  requestDeadlineMs: 'time after which a client request times out',
+  heartbeatIntervalMs: 'interval between heartbeats from a worker to the controller',
+  heartbeatTimeoutMs: 'time without heartbeats after which the controller probes a worker',
+  probeTimeoutMs: 'timeout of one probe',
+  maxFailedProbes: 'number of failed probes after which a worker is declared dead',
+  replacementDelayMs: 'time that a worker may be down before its replicas are rebuilt on other workers',
+  peerIdleTimeoutMs:
+    'time without messages after which a peer connection is closed; failover from a hung primary takes at least this long',
+  peerConnectTimeoutMs: 'timeout for establishing a peer connection, excluding the handshake',
+  ringUpdateTimeoutMs: 'timeout for one update of the ring store',
+  fenceTimeoutMs: 'time that the controller waits for replicas to promise a new epoch',
+  syncStallTimeoutMs: 'time without progress after which the synchronization of a replica is aborted',
+  reconfigurationBatchWaitMs:
+    'maximum time that the ready partitions of a reconfiguration batch wait for the others',
+  writePauseTimeoutMs: 'maximum time that a primary handover pauses writes',
+  tickIntervalMs: 'interval between timer ticks of the state machines',
+  maxLogBytesPerPartition: 'maximum size of the log retained for lagging replicas, per partition',
+  historyBytes:
+    'size of the log that each worker retains for watches and version history, if disk space permits',
+  maxPeerQueueBytes: 'size of the send queue at which a peer connection is closed; at least 32MiB is used',
+  maxUncommittedEntries: 'maximum number of uncommitted writes per partition',
+  maxUncommittedBytes: 'maximum size of the uncommitted writes per partition',
+  applyDelayMs: 'maximum time that committed writes are batched before they are applied to the table',
+  maxApplyLagBytes: 'maximum size of the unapplied log entries per worker; at least 32MiB is used',
+  maxApplyLagEntries: 'maximum number of committed but unapplied log entries per worker',
+  rowCacheSize: 'size of the in-memory cache of keys and values, per worker',
+  maxSyncBytes:
+    'maximum size of the log sent to a lagging replica; a replica that needs more receives a snapshot',
+  idempotencyTtlMs: 'time for which an idempotency key is retained',
+  maxIdempotencyKeysPerPartition:
+    'number of idempotency keys per partition above which the oldest are evicted early',
+  idempotencyMinTtlMs: 'minimum age of an idempotency key before it can be evicted early',
+  rollbackWindowMs: 'time after an upgrade during which a rollback to the previous release is possible',
+  maxConcurrentTransfers: 'maximum number of concurrent snapshot transfers',
+  maxTransferRate: 'maximum rate of snapshot transfers, in bytes per second',
+  diskReserveBytes: 'free disk space below which writes are rejected; capped at 5% of the disk size',
+  maxKeyBytes: 'maximum size of a key',
+  maxValueBytes: 'maximum size of a value',
 };
 
 /**
@@ -54,26 +59,26 @@ const descriptions: Record<keyof Limits, string> = {
  * disk fills up completely.
  */
 const least: Partial<Record<keyof Limits, number>> = {
-  heartbeatMs: 50,
-  probeMs: 50,
-  peerSilentMs: 300,
-  peerConnectMs: 100,
-  casMs: 100,
-  syncProgressMs: 100,
-  holdMs: 100,
-  logBytesPerPartitionMax: 1024 * 1024,
-  applyLagEntriesMax: 1_000,
-  copyBytesPerSecondMax: 64 * 1024,
+  heartbeatIntervalMs: 50,
+  probeTimeoutMs: 50,
+  peerIdleTimeoutMs: 300,
+  peerConnectTimeoutMs: 100,
+  ringUpdateTimeoutMs: 100,
+  syncStallTimeoutMs: 100,
+  writePauseTimeoutMs: 100,
+  maxLogBytesPerPartition: 1024 * 1024,
+  maxApplyLagEntries: 1_000,
+  maxTransferRate: 64 * 1024,
   diskReserveBytes: 16 * 1024 * 1024,
 };
 
-const group = 'Times and bounds:';
+const group = 'Timeouts and limits:';
 
 function limitSetting(key: keyof Limits): Setting<number> {
   const range: Range = { min: least[key] ?? 1, max: Number.MAX_SAFE_INTEGER };
   const shared = { description: descriptions[key], group, range };
   if (key.endsWith('Ms')) return duration({ ...shared, defaultMs: defaultLimits[key] });
-  if (key.includes('Bytes')) return byteSize({ ...shared, default: defaultLimits[key] });
+  if (/Bytes|Size|Rate/.test(key)) return byteSize({ ...shared, default: defaultLimits[key] });
   return integer({ ...shared, default: defaultLimits[key] });
 }
 
@@ -92,8 +97,8 @@ const valuesBytesLeast = 2 * valueBytesMost;
 
 /** Command-line options with which a cluster accepts every value that a backup can contain. */
 export const largestValueOptions: readonly string[] = [
-  ...['--value-bytes-max', String(valueBytesMost)],
-  ...['--uncommitted-bytes-max', '--sync-bytes-max', '--peer-queue-bytes-max'].flatMap((option) => [
+  ...['--max-value-bytes', String(valueBytesMost)],
+  ...['--max-uncommitted-bytes', '--max-sync-bytes', '--max-peer-queue-bytes'].flatMap((option) => [
     option,
     String(3 * valueBytesMost),
   ]),
@@ -103,7 +108,7 @@ export const largestValueOptions: readonly string[] = [
 export function limitsOf(values: Limits): { limits: Limits; problems: string[] } {
   const limits = Object.fromEntries(limitKeys.map((key) => [key, values[key]])) as unknown as Limits;
   const problems = limitProblems(limits);
-  for (const key of ['peerQueueBytesMax', 'applyLagBytesMax'] as const)
+  for (const key of ['maxPeerQueueBytes', 'maxApplyLagBytes'] as const)
     limits[key] = Math.max(limits[key], valuesBytesLeast);
   return { limits, problems };
 }

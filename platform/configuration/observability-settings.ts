@@ -2,13 +2,18 @@
 import { logFormats, logLevels } from '../logger.js';
 import { choice, flag, ratio, text } from './setting.js';
 
-const group = 'Logs, metrics, traces:';
+const group = 'Logs, metrics and traces:';
 
 /** Log settings. They are separate because the launcher manages its processes' logs itself. */
 export const logSettings = {
-  logLevel: choice({ description: 'least level that is logged', default: 'info', choices: logLevels, group }),
+  logLevel: choice({
+    description: 'minimum level of log messages',
+    default: 'info',
+    choices: logLevels,
+    group,
+  }),
   logFormat: choice({
-    description: 'form of log lines; auto: pretty at a terminal, JSON elsewhere',
+    description: 'log format; auto selects pretty on a terminal and json otherwise',
     default: 'auto',
     choices: logFormats,
     group,
@@ -16,19 +21,20 @@ export const logSettings = {
 };
 
 export const observabilitySettings = {
-  metrics: flag({ description: 'no metrics: nothing is measured for them', default: true, group }),
-  metricsPerPartition: flag({ description: 'metrics for each partition too', default: false, group }),
+  metrics: flag({ description: 'disable the collection of metrics', default: true, group }),
+  metricsPerPartition: flag({ description: 'also export metrics for each partition', default: false, group }),
   tracesEndpoint: text({
     description:
-      'where spans of writes are sent (OTLP over HTTP), as http://collector:4318/v1/traces; none if left out',
+      'OTLP/HTTP endpoint for traces of writes, such as http://collector:4318/v1/traces; without one, tracing is disabled',
     default: null,
     placeholder: 'URL',
     pattern: /^https?:\/\/\S+$/,
     expected: 'an http or https address',
     group,
   }),
-  tracesRatio: ratio({
-    description: 'of the traces that begin here, the part that is kept; a client that samples decides itself',
+  traceSampleRatio: ratio({
+    description:
+      'fraction of new traces to sample, from 0 to 1; the sampling decision of a client takes precedence',
     default: 1,
     group,
   }),

@@ -6,7 +6,7 @@ import { choice } from './setting.js';
 
 export const readsSetting = choice({
   description:
-    'lease: answers reads at once; confirmed: asks a quorum first, for machines that may be stopped unseen',
+    'lease: the primary serves reads under a read lease; quorum: it confirms each read with a quorum, which is safe even if hosts are paused',
   default: 'lease',
   choices: readRights,
 });

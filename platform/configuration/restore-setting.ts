@@ -5,7 +5,7 @@
 import { text } from './setting.js';
 
 export const restoreSetting = text({
-  description: 'makes a new store from this backup, told as JSON; one that exists stays as it is',
+  description: 'backup from which to create a new cluster, as JSON; ignored if the cluster exists',
   default: '',
   placeholder: 'JSON',
 });

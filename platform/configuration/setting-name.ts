@@ -3,7 +3,10 @@
  * in `Ms`. Because its value may include a unit, the name without that suffix is also accepted everywhere,
  * and is the one that --help shows.
  *
- *   leaseMs   →  --lease, --lease-ms   KVORUM_LEASE, KVORUM_LEASE_MS   lease, leaseMs
+ *   key        applyDelayMs
+ *   flags      --apply-delay, --apply-delay-ms
+ *   variables  KVORUM_APPLY_DELAY, KVORUM_APPLY_DELAY_MS
+ *   file keys  applyDelay, applyDelayMs
  */
 
 export const environmentPrefix = 'KVORUM_';
@@ -13,14 +16,24 @@ export function fileNames(key: string): string[] {
   return key.endsWith('Ms') ? [key.slice(0, -2), key] : [key];
 }
 
-export function kebabCase(name: string): string {
+function kebabCase(name: string): string {
   return name.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`);
 }
 
+/** Converts a file key such as `dataDir` to its flag, `--data-dir`. */
+export function flagName(name: string): string {
+  return `--${kebabCase(name)}`;
+}
+
+/** Converts a file key such as `dataDir` to its environment variable, `KVORUM_DATA_DIR`. */
+export function environmentName(name: string): string {
+  return environmentPrefix + kebabCase(name).replaceAll('-', '_').toUpperCase();
+}
+
 export function flagNames(key: string): string[] {
-  return fileNames(key).map((name) => `--${kebabCase(name)}`);
+  return fileNames(key).map(flagName);
 }
 
 export function environmentNames(key: string): string[] {
-  return fileNames(key).map((name) => environmentPrefix + kebabCase(name).replaceAll('-', '_').toUpperCase());
+  return fileNames(key).map(environmentName);
 }

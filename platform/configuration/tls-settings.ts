@@ -9,7 +9,8 @@ export type TlsMode = (typeof tlsModes)[number];
 
 const mode: Setting<TlsMode | null> = {
   ...choice({
-    description: 'whether clients must use TLS, may, or cannot; alone, and with a certificate, they must',
+    description:
+      'TLS mode of the client port; optional also accepts plaintext (default: required if --tls has no value or --tls-cert is set, otherwise none)',
     default: 'required',
     choices: tlsModes,
   }),
@@ -21,12 +22,15 @@ const mode: Setting<TlsMode | null> = {
 export const tlsSettings = {
   tls: mode,
   tlsCert: text({
-    description:
-      'certificate that clients see, with those between it and its CA (PEM); read again when it changes',
+    description: 'PEM file with the serving certificate and its intermediates; reloaded when it changes',
     default: '',
     placeholder: 'FILE',
   }),
-  tlsKey: text({ description: 'its private key (PEM)', default: '', placeholder: 'FILE' }),
+  tlsKey: text({
+    description: 'PEM file with the private key of the serving certificate',
+    default: '',
+    placeholder: 'FILE',
+  }),
 };
 
 export type TlsValues = CertificateFiles & { tls: TlsMode | null };

@@ -67,12 +67,12 @@ export interface Traffic {
 
 /** Creates the settings for all of a process's connections, which share one timer and one `EndOfTick`. */
 export function streamSettings(
-  limits: Pick<Limits, 'peerQueueBytesMax' | 'peerSilentMs'>,
+  limits: Pick<Limits, 'maxPeerQueueBytes' | 'peerIdleTimeoutMs'>,
   clock: { now(): number },
   endOfTick: EndOfTick,
   traffic: Traffic = { sent: 0, received: 0 },
 ): StreamSettings {
-  const { peerQueueBytesMax: queueBytesMax, peerSilentMs: silentMs } = limits;
+  const { maxPeerQueueBytes: queueBytesMax, peerIdleTimeoutMs: silentMs } = limits;
   const now = () => clock.now();
   return { queueBytesMax, silentMs, now, endOfTick, checks: new StreamChecks(silentMs, now), traffic };
 }

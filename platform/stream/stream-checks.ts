@@ -18,7 +18,7 @@ const checksPerSilence = 3;
  * Caps the timeout from which the check interval is derived: peers may still run with the default after it is
  * raised here.
  */
-const silentMsMost = defaultLimits.peerSilentMs;
+const silentMsMost = defaultLimits.peerIdleTimeoutMs;
 
 export class StreamChecks {
   private readonly streams = new Set<CheckedStream>();

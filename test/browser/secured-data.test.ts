@@ -22,7 +22,7 @@ describeWith('chromium')('the data browser with TLS required and access control 
   const [reader, writer] = [newToken(), newToken()];
   const certificates = new CertificateFolder();
   const open: WatchedPage[] = [];
-  const gate = new AccessGate({ isOwn: () => false, audit: { level: 'off', tell: () => undefined } });
+  const gate = new AccessGate({ isOwn: () => false, audit: { level: 'none', tell: () => undefined } });
   const grantOf = (name: string, token: string, verbs: readonly ('read' | 'write')[]) => ({
     ...{ name, subjects: [{ tokenSha256: hashOfToken(token) }] },
     ...{ rules: [{ keys: ['shop/*'], verbs }], limits: null },

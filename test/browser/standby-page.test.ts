@@ -24,7 +24,7 @@ let url = '';
 beforeAll(async () => {
   const page = new LivePage({
     streamId: 'stream',
-    source: { controller, suspicionMs: 1_500, controllerView: () => null, active: () => active },
+    source: { controller, heartbeatTimeoutMs: 1_500, controllerView: () => null, active: () => active },
     askWorker: () => Promise.reject(new Error('nobody')),
     timers: new SystemTimers(),
   });

@@ -29,7 +29,7 @@ const { values: options, positionals } = parseArgs({
     'careless-minutes': { type: 'string', default: '1' },
     keys: { type: 'string', default: process.env.KVORUM_TEST_KEYS ?? '20000' },
     'log-every': { type: 'string', default: process.env.KVORUM_TEST_LOG_EVERY ?? '15' },
-    'backup-to': { type: 'string', default: process.env.KVORUM_TEST_BACKUP_TO ?? '' },
+    'backup-target': { type: 'string', default: process.env.KVORUM_TEST_BACKUP_TARGET ?? '' },
     keep: { type: 'boolean', default: false },
     help: { type: 'boolean', default: false },
   },
@@ -51,10 +51,10 @@ function help(): number {
   --kill-operator         kill operators at random moments during the scenarios where that is of interest
   --histories FOLDER      keep every call of the clients there, one file a scenario
   --careless-minutes N    for how long careless clients go on at least (default 1)
-  --keys N, --log-every SECONDS, --backup-to s3://BUCKET/PREFIX?endpoint=URL
+  --keys N, --log-every SECONDS, --backup-target s3://BUCKET/PREFIX?endpoint=URL
                           what everything-burns has before the fire (KVORUM_TEST_KEYS, default 20000), how
                           often its log is archived (KVORUM_TEST_LOG_EVERY, default 15; the store's own is 60),
-                          and where to (KVORUM_TEST_BACKUP_TO, default a volume; the credentials of the bucket
+                          and where to (KVORUM_TEST_BACKUP_TARGET, default a volume; the credentials of the bucket
                           are AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY)
   --keep                  leave the installation there at the end
 
@@ -85,7 +85,7 @@ async function main(): Promise<number> {
     fire: {
       keys: Number(options.keys),
       logEverySeconds: Number(options['log-every']),
-      target: options['backup-to'],
+      target: options['backup-target'],
     },
   };
   const trial = new Trial(kubernetes, installation, say);

@@ -66,7 +66,7 @@ it.each(['gone too', 'still there'])(
     const { code, partitions } = offered(await running.status()) ?? { code: '', partitions: [] };
     expect(partitions.length).toBeGreaterThan(0);
     await running.kill('controller');
-    running.startController('--accept-loss', code);
+    running.startController('--accept-data-loss', code);
     await running.until('whole again', isWhole);
     for (const key of keys) {
       const [status, value] = await running.request(2, key);

@@ -1,5 +1,5 @@
 /**
- * End-to-end tests of `npm start -- --access FILE`: token authentication, and changed, invalid or deleted
+ * End-to-end tests of `npm start -- --access-policy-file FILE`: token authentication, and changed, invalid or deleted
  * policy files.
  */
 import { spawnSync } from 'node:child_process';
@@ -30,7 +30,7 @@ const whole = grant('admin', admin, '*') + grant('shop', shop, 'shop/*');
 
 beforeAll(async () => {
   writeFileSync(file, whole);
-  cluster = await ProcessCluster.start(['--workers', '3', '--access', file]);
+  cluster = await ProcessCluster.start(['--workers', '3', '--access-policy-file', file]);
 });
 afterAll(async () => {
   await cluster.stop();
@@ -179,7 +179,7 @@ it('refuses to launch with an invalid or missing policy file', () => {
     [damaged, 'unknown field "rights"'],
     [path.join(folder, 'none.yaml'), 'cannot be read'],
   ] as const) {
-    const options = ['--access', given, '--data-dir', path.join(folder, 'data')];
+    const options = ['--access-policy-file', given, '--data-dir', path.join(folder, 'data')];
     const ended = spawnSync(process.execPath, [path.join(dist, 'launcher/main.js'), ...options], {
       encoding: 'utf8',
     });

@@ -36,7 +36,7 @@ const archives = {} as Record<'plaintext' | 'encrypted', RecordedArchive>;
 beforeAll(async () => {
   [archives.plaintext, archives.encrypted] = await Promise.all([
     recorded.recordArchive(path.join(work, 'plaintext')),
-    recorded.recordArchive(path.join(work, 'encrypted'), '--backup-encrypt-to', pair.recipient),
+    recorded.recordArchive(path.join(work, 'encrypted'), '--backup-recipients', pair.recipient),
   ]);
   process.env[identityVariable] = pair.identity;
 });
@@ -364,7 +364,7 @@ describe('command line', () => {
       expect(await kvorum('history', 'data/first', '--archive', folder, ...endpoint)).toMatchObject({
         code: 1,
       });
-      const other = ['--store', archives.plaintext.clusterId, ...endpoint];
+      const other = ['--source-cluster', archives.plaintext.clusterId, ...endpoint];
       expect(await kvorum('history', 'data/first', '--archive', folder, ...other)).toEqual(
         printing(0, '1 bytes'),
       );

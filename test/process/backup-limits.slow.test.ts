@@ -38,8 +38,8 @@ describeWith('bash')('a backup with non-default limits', () => {
 
   beforeAll(async () => {
     host = new DocumentedHost({ options: '--workers 1', startOptions: '', token: '' });
-    const history = '--history-bytes 1KiB --log-bytes-per-partition-max 1MiB --apply-delay 100ms';
-    const archive = '--backup-to /backups --backup-log-every 1s';
+    const history = '--history-bytes 1KiB --max-log-bytes-per-partition 1MiB --apply-delay 100ms';
+    const archive = '--backup-target /backups --log-archive-interval 1s';
     source = await host.start(
       `npm start -- --partitions 1 ${history} ${archive} ${largestValueOptions.join(' ')}`,
     );
@@ -62,7 +62,7 @@ describeWith('bash')('a backup with non-default limits', () => {
   describe('restored with default value and lower key limits', () => {
     let cluster: HostCluster;
     beforeAll(async () => {
-      cluster = await restored('lower', '', '--key-bytes-max 32');
+      cluster = await restored('lower', '', '--max-key-bytes 32');
     });
     afterAll(() => host.stopClusters(1));
 
@@ -72,9 +72,9 @@ describeWith('bash')('a backup with non-default limits', () => {
     });
 
     it.each([
-      ['large/', 'large/2', '--value-bytes-max'],
-      ['largest/', 'largest/1', '--value-bytes-max'],
-      ['long/', longKey, '--key-bytes-max'],
+      ['large/', 'large/2', '--max-value-bytes'],
+      ['largest/', 'largest/1', '--max-value-bytes'],
+      ['long/', longKey, '--max-key-bytes'],
     ])('names the setting when keys with the prefix %s are restored', async (prefix, key, setting) => {
       await cluster.delete(key);
       const before = await cluster.contents();
@@ -98,7 +98,7 @@ describeWith('bash')('a backup with non-default limits', () => {
   });
 
   it('applies the idempotency limits that the restore is given', async () => {
-    const cluster = await restored('forgetful', `--idempotency ${shortIdempotencyMs}ms`, '');
+    const cluster = await restored('forgetful', `--idempotency-ttl ${shortIdempotencyMs}ms`, '');
     await increment(cluster);
     expect((await cluster.request('GET', '/v1/kv/counter')).bytes.toString()).toBe('2');
     await host.stopClusters(1);

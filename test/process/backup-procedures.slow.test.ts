@@ -33,18 +33,18 @@ const profiles: Profile[] = [
   {
     name: 'default limits',
     options: '--workers 1',
-    startOptions: '--partitions 8 --backup-log-every 1s',
+    startOptions: '--partitions 8 --log-archive-interval 1s',
     ...{ token: '', largestValueBytes: 2 ** 20, longestKeyBytes: 1_024 },
   },
   {
     name: 'non-default limits, access control and TLS',
     options: [
-      '--workers 2 --replication-factor 2 --key-bytes-max 48 --history-bytes 40MiB',
-      '--idempotency 2h --idempotency-keys-per-partition-max 50 --apply-delay 500ms',
-      '--lease 2s --fence 3s --request-deadline 30s --heartbeat 1s --suspicion 5s --peer-silent 5s',
+      '--workers 2 --replication-factor 2 --max-key-bytes 48 --history-bytes 40MiB',
+      '--idempotency-ttl 2h --max-idempotency-keys-per-partition 50 --apply-delay 500ms',
+      '--read-lease-duration 2s --fence-timeout 3s --request-deadline 30s --heartbeat-interval 1s --heartbeat-timeout 5s --peer-idle-timeout 5s',
       ...largestValueOptions,
     ].join(' '),
-    startOptions: `--partitions 2 --backup-log-every 1s --backup-log-keep 2h --tls --access ${accessFile}`,
+    startOptions: `--partitions 2 --log-archive-interval 1s --log-archive-retention 2h --tls --access-policy-file ${accessFile}`,
     ...{ token, largestValueBytes: 3 * 2 ** 20, longestKeyBytes: 48 },
   },
 ];
@@ -197,7 +197,7 @@ const procedures: Record<LocalProcedure, () => Promise<void>> = {
     await host.archived();
     const [manifest = ''] = host.files(/manifest\.json$/);
     const { clusterId } = JSON.parse(readFileSync(manifest, 'utf8')) as { clusterId: string };
-    const selection = `${inlineCode('--backup 2')} ${inlineCode('--store ID').replace('ID', clusterId)}`;
+    const selection = `${inlineCode('--backup 2')} ${inlineCode('--source-cluster ID').replace('ID', clusterId)}`;
     const workers = inlineCode('--workers').replace(/\d+/, '3');
     const edit = (line: string) =>
       `${line} ${workers} ${line.startsWith('npm start') ? '' : withValues(selection, { backupName })}`;

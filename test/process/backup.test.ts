@@ -28,7 +28,7 @@ beforeAll(async () => {
   const [recipient = ''] = /age1\w+/.exec(data) ?? [];
   cluster = await ProcessCluster.start([
     ...['--workers', '3', '--partitions', '8'],
-    ...['--backup-encrypt-to', recipient],
+    ...['--backup-recipients', recipient],
   ]);
 });
 afterAll(async () => {

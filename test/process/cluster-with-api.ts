@@ -55,7 +55,7 @@ export class ClusterWithApi {
   }
 
   startWorker(worker: number): void {
-    this.processes.startWorker(worker, '--wait-for-access');
+    this.processes.startWorker(worker, '--wait-for-access-policy');
   }
 
   create(resource: string, kind: string, called: string, spec: object): void {
@@ -97,8 +97,8 @@ export class ClusterWithApi {
             self: { role: 'controller', ...self, runId },
             keys: testKeys,
             settings: streamSettings(limits, timers, new EndOfTick()),
-            connectTimeoutMs: limits.peerConnectMs,
-            helloTimeoutMs: limits.peerSilentMs,
+            connectTimeoutMs: limits.peerConnectTimeoutMs,
+            helloTimeoutMs: limits.peerIdleTimeoutMs,
             logger,
             metrics: new StreamMetrics(new Metrics()),
           },

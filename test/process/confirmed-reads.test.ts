@@ -11,7 +11,7 @@ afterEach(async () => {
 });
 
 it('serves reads on every worker without using a read lease', async () => {
-  cluster = await ProcessCluster.start(['--workers', '3', '--partitions', '8', '--reads', 'confirmed']);
+  cluster = await ProcessCluster.start(['--workers', '3', '--partitions', '8', '--read-mode', 'quorum']);
   const urls = [0, 1, 2].map((index) => cluster?.workerUrl(index) ?? '');
   const keys = Array.from({ length: 10 }, (_, index) => `/v1/kv/key-${index}`);
   for (const key of keys) await fetch(`${urls[0]}${key}`, { method: 'PUT', body: key });

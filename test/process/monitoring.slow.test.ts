@@ -64,9 +64,9 @@ beforeAll(async () => {
     '16',
     '--replacement-delay',
     '1h',
-    '--suspicion',
+    '--heartbeat-timeout',
     '4s',
-    '--peer-silent',
+    '--peer-idle-timeout',
     '4s',
   ];
   cluster = await ProcessCluster.start(options, disks);

@@ -35,7 +35,14 @@ export const latestData = { 'data/first': '1', 'data/page': 'last', 'data/second
 
 /** Runs a one-worker cluster that archives into `folder`, and returns it while it is still running. */
 export async function startArchiving(folder: string, ...options: string[]): Promise<ProcessCluster> {
-  const archiving = ['--backup-to', folder, '--backup-log-every', '1s', '--backup-at', '0 0 1 1 *'];
+  const archiving = [
+    '--backup-target',
+    folder,
+    '--log-archive-interval',
+    '1s',
+    '--backup-schedule',
+    '0 0 1 1 *',
+  ];
   const cluster = await ProcessCluster.start([
     '--workers',
     '1',

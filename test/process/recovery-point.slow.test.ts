@@ -18,8 +18,8 @@ let target: string;
 let identities: string[] = [];
 
 const optionsFor = (every: string, ...more: string[]) => [
-  ...['--workers', '1', '--partitions', '2', '--backup-to', target],
-  ...['--backup-at', '0 0 1 1 *', '--backup-log-every', every, ...more],
+  ...['--workers', '1', '--partitions', '2', '--backup-target', target],
+  ...['--backup-schedule', '0 0 1 1 *', '--log-archive-interval', every, ...more],
 ];
 
 beforeAll(async () => {
@@ -126,7 +126,7 @@ it('needs only the new private key after the recipients change', async () => {
   for (const key of ['first-key', 'second-key']) {
     const { recipient, identity } = await newPair();
     await cluster.interrupt();
-    await cluster.launch(optionsFor('1s', '--backup-encrypt-to', recipient));
+    await cluster.launch(optionsFor('1s', '--backup-recipients', recipient));
     identities = [identity];
     expect(await put(key)).toBe(true);
     await becomesRestorable('before-loss', key);

@@ -17,7 +17,7 @@ import { pair } from '../support/age-key-pair.js';
 jest.setTimeout(400_000);
 
 const programs = path.resolve(import.meta.dirname, '../..');
-const shape = ['--workers', '4', '--partitions', '16', '--backup-encrypt-to', pair.recipient];
+const shape = ['--workers', '4', '--partitions', '16', '--backup-recipients', pair.recipient];
 let folder = '';
 const started: ProcessCluster[] = [];
 
@@ -137,7 +137,7 @@ describe('restore after total cluster loss', () => {
 
   it('restores any point in time from a backup and the log archive', async () => {
     const to = path.join(folder, 'backups');
-    const lost = await start(undefined, '--backup-to', to, '--backup-log-every', '1s');
+    const lost = await start(undefined, '--backup-target', to, '--log-archive-interval', '1s');
     const urls = [0, 1, 2, 3].map((index) => lost.workerUrl(index));
     const [url = ''] = urls;
     const markedAfter = (wallMs: number) =>

@@ -39,7 +39,7 @@ function scenarioProfile(sizes: Map<string, number>): Profile {
     applyDelayMs: 1,
     requestDeadlineMs: 3_000,
     replacementDelayMs: 4_000,
-    logBytesPerPartitionMax: 600,
+    maxLogBytesPerPartition: 600,
   };
   return {
     workers: sizes.get('workers') ?? 3,

@@ -97,7 +97,7 @@ export class ControllerRun implements Endpoint {
   }
 
   private tickLater(): void {
-    this.process.later(this.world.profile.limits.tickMs, 'controller tick', () => {
+    this.process.later(this.world.profile.limits.tickIntervalMs, 'controller tick', () => {
       if (this.toldWishes !== this.world.wishes) this.tellExpected();
       this.controller.tick();
       this.tickLater();

@@ -36,8 +36,8 @@ function unrulyMessages(profile: Profile, lateMs: number): void {
 
 /** Makes read leases outlast a failover, so that ignoring them causes a violation. */
 function longLeases(profile: Profile): void {
-  profile.limits.leaseMs = 3_000;
-  profile.limits.fenceMs = 3_500;
+  profile.limits.readLeaseDurationMs = 3_000;
+  profile.limits.fenceTimeoutMs = 3_500;
   profile.limits.requestDeadlineMs = 5_000;
 }
 
@@ -51,7 +51,7 @@ function repeatedWrites(profile: Profile): void {
 /** Pauses processes for longer than the cluster retains idempotency keys. */
 function standstills(profile: Profile): void {
   repeatedWrites(profile);
-  Object.assign(profile.limits, { requestDeadlineMs: 2_000, idempotencyMs: 8_000 });
+  Object.assign(profile.limits, { requestDeadlineMs: 2_000, idempotencyTtlMs: 8_000 });
   profile.awayMs = 10_000;
   faults(profile, { pause: 3 }, 1_000);
 }
@@ -188,7 +188,7 @@ const byRule: Partial<Record<MutationName, FaultProfile>> = {
   'no-cut-within-synced-epoch': (profile) => {
     unrulyMessages(profile, 1_500);
     faults(profile, { kill: 3, breakStream: 3, partial: 2, wipe: 1, damage: 1 }, 300);
-    profile.limits.logBytesPerPartitionMax = 4_096;
+    profile.limits.maxLogBytesPerPartition = 4_096;
   },
   'fence-waits-for-grants': (profile) => {
     longLeases(profile);
@@ -221,7 +221,7 @@ const byRule: Partial<Record<MutationName, FaultProfile>> = {
   'clocks-compared': stoppedMachines,
   'confirmed-where-asked': (profile) => {
     stoppedMachines(profile);
-    profile.reads = 'confirmed';
+    profile.reads = 'quorum';
   },
   'lease-ends-with-stream': (profile) => {
     stoppedMachines(profile);
@@ -270,8 +270,8 @@ const byRule: Partial<Record<MutationName, FaultProfile>> = {
   },
   'commit-after-durable-here': (profile) => slowDisks(profile),
   'copy-before-log': (profile) => {
-    profile.limits.logBytesPerPartitionMax = 4_096;
-    profile.limits.syncBytesMax = 5_000;
+    profile.limits.maxLogBytesPerPartition = 4_096;
+    profile.limits.maxSyncBytes = 5_000;
     profile.partitions = 2;
     profile.clients.keys = 12;
     profile.clients.valueBytes = 1_000;
@@ -308,7 +308,7 @@ const byRule: Partial<Record<MutationName, FaultProfile>> = {
   },
   'young-keys-stay': (profile) => {
     repeatedWrites(profile);
-    profile.limits.idempotencyKeysPerPartitionMax = 10;
+    profile.limits.maxIdempotencyKeysPerPartition = 10;
   },
   // With a single worker, a pause stops the whole cluster.
   'awake-time-only': (profile) => {

@@ -16,7 +16,7 @@ function archived(profile: Profile): void {
   profile.logEveryMs = 300;
   profile.partitions = 4;
   profile.clients.count = 6;
-  profile.limits.logBytesPerPartitionMax = 4_096;
+  profile.limits.maxLogBytesPerPartition = 4_096;
 }
 
 export const markFaultProfiles: Partial<Record<RuleName, FaultProfile>> = {
@@ -29,7 +29,11 @@ export const markFaultProfiles: Partial<Record<RuleName, FaultProfile>> = {
   // Primaries are reachable from the controller but not from their followers, and are then killed.
   'mark-needs-commit': (profile) => {
     marks(profile);
-    Object.assign(profile.limits, { leaseMs: 3_000, fenceMs: 3_500, requestDeadlineMs: 5_000 });
+    Object.assign(profile.limits, {
+      readLeaseDurationMs: 3_000,
+      fenceTimeoutMs: 3_500,
+      requestDeadlineMs: 5_000,
+    });
     Object.assign(profile, { replicationFactor: 2, workers: 4, awayMs: 3_000 });
     faults(profile, { partial: 4, kill: 3 }, 300);
   },

@@ -226,7 +226,7 @@ export class Nemesis {
   private freezeSoon(run: WorkerRun | null): void {
     if (run === null || !this.random.chance(0.3)) return;
     const { scheduler, profile } = this.world;
-    scheduler.schedule(this.random.between(0, profile.limits.leaseMs), 'fault', () => {
+    scheduler.schedule(this.random.between(0, profile.limits.readLeaseDurationMs), 'fault', () => {
       if (!this.active) return;
       this.count('machine suspended while cut off');
       this.suspend(run, this.random.between(20, 300));
@@ -239,10 +239,10 @@ export class Nemesis {
    */
   private suspend(run: WorkerRun | null, durationMs: number): void {
     const { reads, leasesMeetStoppedClocks, limits } = this.world.profile;
-    const isForLong = reads === 'confirmed' || leasesMeetStoppedClocks;
+    const isForLong = reads === 'quorum' || leasesMeetStoppedClocks;
     if (!this.random.chance(isForLong ? 0.5 : 0.2)) return run?.process.pause(durationMs, 'monotonic');
     this.count('both clocks stood still');
-    run?.process.pause(isForLong ? durationMs : limits.leaseMarginMs / 4, 'bothClocks');
+    run?.process.pause(isForLong ? durationMs : limits.readLeaseMarginMs / 4, 'bothClocks');
   }
 
   /**

@@ -152,7 +152,7 @@ export class Plot {
       }
       network.block(run.place, successor);
       network.block(successor, run.place);
-      scheduler.schedule(profile.limits.leaseMs + 100, 'plot', () =>
+      scheduler.schedule(profile.limits.readLeaseDurationMs + 100, 'plot', () =>
         this.strike(run.place, successor, third, said),
       );
     });

@@ -124,47 +124,47 @@ export interface Profile extends ClockProfile {
 
 /** Returns small limits, so that events that are rare in production occur often. */
 export function simulationLimits(random: Random): Limits {
-  const valueBytesMax = 2_048;
-  const limits = drawnLimits(random, valueBytesMax);
+  const maxValueBytes = 2_048;
+  const limits = drawnLimits(random, maxValueBytes);
   // Pair small batches with a small row cache.
-  return limits.applyLagEntriesMax === 64
-    ? { ...limits, applyDelayMs: 1, knownRowsBytesMax: 4_000 }
-    : { ...limits, applyDelayMs: 300, knownRowsBytesMax: 65_536 };
+  return limits.maxApplyLagEntries === 64
+    ? { ...limits, applyDelayMs: 1, rowCacheSize: 4_000 }
+    : { ...limits, applyDelayMs: 300, rowCacheSize: 65_536 };
 }
 
-function drawnLimits(random: Random, valueBytesMax: number): Limits {
+function drawnLimits(random: Random, maxValueBytes: number): Limits {
   return {
     ...defaultLimits,
     requestDeadlineMs: random.pick([2_000, 3_000, 5_000]),
     replacementDelayMs: random.pick([2_500, 4_000, 8_000]),
-    logBytesPerPartitionMax: random.pick([4_096, 32_768, 1_048_576]),
-    syncBytesMax: random.pick([5_000, 65_536, 8 * 1_048_576]),
-    uncommittedEntriesMax: random.pick([8, 64, 1_024]),
-    uncommittedBytesMax: 262_144,
-    applyLagEntriesMax: random.pick([64, 2_000]),
-    idempotencyKeysPerPartitionMax: 10_000,
-    valueBytesMax,
+    maxLogBytesPerPartition: random.pick([4_096, 32_768, 1_048_576]),
+    maxSyncBytes: random.pick([5_000, 65_536, 8 * 1_048_576]),
+    maxUncommittedEntries: random.pick([8, 64, 1_024]),
+    maxUncommittedBytes: 262_144,
+    maxApplyLagEntries: random.pick([64, 2_000]),
+    maxIdempotencyKeysPerPartition: 10_000,
+    maxValueBytes,
   };
 }
 
 const settings = [
-  'leaseMs',
-  'leaseRenewalMs',
-  'leaseIdleMs',
-  'idleRenewalMs',
-  'heartbeatMs',
-  'suspicionMs',
-  'probeMs',
-  'probesMax',
-  'peerSilentMs',
-  'casMs',
-  'fenceMs',
-  'syncProgressMs',
-  'commitReadyMs',
-  'holdMs',
-  'tickMs',
+  'readLeaseDurationMs',
+  'readLeaseRenewIntervalMs',
+  'readLeaseIdleTimeoutMs',
+  'idleHeartbeatIntervalMs',
+  'heartbeatIntervalMs',
+  'heartbeatTimeoutMs',
+  'probeTimeoutMs',
+  'maxFailedProbes',
+  'peerIdleTimeoutMs',
+  'ringUpdateTimeoutMs',
+  'fenceTimeoutMs',
+  'syncStallTimeoutMs',
+  'reconfigurationBatchWaitMs',
+  'writePauseTimeoutMs',
+  'tickIntervalMs',
   'applyDelayMs',
-  'copiesMax',
+  'maxConcurrentTransfers',
 ] as const;
 
 /** Returns randomly scaled settings. Every combination that passes validation must work. */
@@ -175,7 +175,7 @@ export function otherSettings(usual: Limits, random: Random): Limits {
       limits[name] = Math.ceil(usual[name] * random.pick([0.3, 0.6, 1, 1, 2, 4]));
     }
     // The margin covers clock drift, which grows with the lease duration.
-    limits.leaseMarginMs = Math.ceil(limits.leaseMs / 20);
+    limits.readLeaseMarginMs = Math.ceil(limits.readLeaseDurationMs / 20);
     if (limitProblems(limits).length === 0) return limits;
   }
 }
@@ -188,12 +188,12 @@ export function quietNetwork(): NetworkProfile {
     duplicateChance: 0,
     reorderChance: 0,
     lateMs: 0,
-    silentMs: defaultLimits.peerSilentMs,
+    silentMs: defaultLimits.peerIdleTimeoutMs,
   };
 }
 
 export function quietRingStore(limits: Limits): RingStoreProfile {
-  return { delayMs: 3, unknownChance: 0, conflictChance: 0, timeoutMs: limits.casMs };
+  return { delayMs: 3, unknownChance: 0, conflictChance: 0, timeoutMs: limits.ringUpdateTimeoutMs };
 }
 
 /** Initial wall clock times: January 2027, and a clock that was never set. */
@@ -204,11 +204,11 @@ export const neverSet = 0;
 export function addVariety(profile: Profile, random: Random): void {
   if (random.chance(0.4)) {
     profile.limits = otherSettings(profile.limits, random);
-    profile.network.silentMs = profile.limits.peerSilentMs;
-    profile.ringStore.timeoutMs = profile.limits.casMs;
+    profile.network.silentMs = profile.limits.peerIdleTimeoutMs;
+    profile.ringStore.timeoutMs = profile.limits.ringUpdateTimeoutMs;
   }
   profile.limits.historyBytes = random.aside('history').pick([1, 2_000, defaultLimits.historyBytes]);
-  if (random.chance(0.3)) profile.reads = 'confirmed';
+  if (random.chance(0.3)) profile.reads = 'quorum';
   profile.changesAccess = random.aside('access').chance(0.2);
   if (profile.faultless) return;
   // Epochs derive from the wall clock. Without one, versions after a restore could repeat earlier ones.
@@ -241,10 +241,10 @@ export function fromBackup(profile: Profile): void {
 /** Makes idempotency keys expire or be evicted within the run. */
 function forgetful(limits: Limits, random: Random): void {
   if (random.chance(0.5)) {
-    limits.idempotencyMs = random.pick([8_000, 15_000]);
+    limits.idempotencyTtlMs = random.pick([8_000, 15_000]);
   } else {
-    limits.idempotencyKeysPerPartitionMax = random.pick([1, 10]);
-    limits.idempotencyLeastMs = random.pick([8_000, 60_000]);
+    limits.maxIdempotencyKeysPerPartition = random.pick([1, 10]);
+    limits.idempotencyMinTtlMs = random.pick([8_000, 60_000]);
   }
 }
 
@@ -292,7 +292,7 @@ export function swarmProfile(random: Random): Profile {
           delayMs: random.pick([2, 10, 60]),
           unknownChance: random.pick([0, 0, 0.05, 0.3]),
           conflictChance: random.pick([0, 0, 0.05, 0.3]),
-          timeoutMs: limits.casMs,
+          timeoutMs: limits.ringUpdateTimeoutMs,
         },
     clients: clientProfile(random),
     applications: randomApplications(random.aside('applications')),

@@ -43,7 +43,8 @@ export class Repeats {
     this.world.scheduler.schedule(lookEveryMs, 'clock', () => {
       const { scheduler, nodes, profile } = this.world;
       if (nodes.some(({ run }) => run?.process.silent === false)) this.awakeAt = scheduler.now;
-      if (scheduler.now - this.awakeAt <= ticksAwake * profile.limits.tickMs) this.awakeMs += lookEveryMs;
+      if (scheduler.now - this.awakeAt <= ticksAwake * profile.limits.tickIntervalMs)
+        this.awakeMs += lookEveryMs;
       this.start();
     });
   }
@@ -77,7 +78,7 @@ export class Repeats {
     const request = this.requests.get(idempotencyKey);
     if (request === undefined) {
       // The real client and imports rely on the documented retention of idempotency keys.
-      const isShortened = promisedMs(this.world.profile.limits) < defaultLimits.idempotencyLeastMs;
+      const isShortened = promisedMs(this.world.profile.limits) < defaultLimits.idempotencyMinTtlMs;
       this.hasLateRetry ||= isShortened;
       return isShortened;
     }
@@ -100,7 +101,11 @@ export class Repeats {
   }
 }
 
-function promisedMs({ idempotencyMs, idempotencyLeastMs, idempotencyKeysPerPartitionMax }: Limits): number {
-  if (idempotencyKeysPerPartitionMax >= manyKeys) return idempotencyMs;
-  return Math.min(idempotencyMs, idempotencyLeastMs);
+function promisedMs({
+  idempotencyTtlMs,
+  idempotencyMinTtlMs,
+  maxIdempotencyKeysPerPartition,
+}: Limits): number {
+  if (maxIdempotencyKeysPerPartition >= manyKeys) return idempotencyTtlMs;
+  return Math.min(idempotencyTtlMs, idempotencyMinTtlMs);
 }

@@ -236,8 +236,8 @@ export class WorkerRun implements Endpoint {
   }
 
   private tickLater(): void {
-    const { tickMs } = this.world.profile.limits;
-    this.process.later(tickMs, 'tick', () => {
+    const { tickIntervalMs } = this.world.profile.limits;
+    this.process.later(tickIntervalMs, 'tick', () => {
       this.worker.tick();
       this.gateway.tick();
       this.tickLater();

@@ -10,7 +10,7 @@ import { TableScrub } from '../../node/storage/table/table-scrub.js';
 import { put } from '../unit/replication/sample-entries.js';
 import { entry } from './entries.js';
 
-const limits = { idempotencyMs: 1_000, idempotencyKeysPerPartitionMax: 3, idempotencyLeastMs: 100 };
+const limits = { idempotencyTtlMs: 1_000, maxIdempotencyKeysPerPartition: 3, idempotencyMinTtlMs: 100 };
 
 function open(): TableFile {
   return new TableFile(new Database(':memory:'), { newStoreId: 'a1', limits });

@@ -8,7 +8,7 @@ import { bytesOf, entries, entry, textOf } from './entries.js';
 
 const options: TableFileOptions = {
   newStoreId: 'a1',
-  limits: { idempotencyMs: 1_000, idempotencyKeysPerPartitionMax: 3, idempotencyLeastMs: 100 },
+  limits: { idempotencyTtlMs: 1_000, maxIdempotencyKeysPerPartition: 3, idempotencyMinTtlMs: 100 },
 };
 
 function open(database = new Database(':memory:')): TableFile {

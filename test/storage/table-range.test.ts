@@ -10,7 +10,7 @@ const keys = ['a', 'a/1', 'b', 'b"', 'é', 'z', '\u0000k1', '\u{10ffff}'];
 const partitions = [1, 2, 3, 9];
 
 function tableOf(writes: readonly [partition: number, key: string][]): TableFile {
-  const limits = { idempotencyMs: 1_000, idempotencyKeysPerPartitionMax: 3, idempotencyLeastMs: 100 };
+  const limits = { idempotencyTtlMs: 1_000, maxIdempotencyKeysPerPartition: 3, idempotencyMinTtlMs: 100 };
   const table = new TableFile(new Database(':memory:'), { newStoreId: 'a1', limits });
   for (const partition of partitions) {
     const own = writes.filter(([of]) => of === partition);

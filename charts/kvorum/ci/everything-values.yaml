@@ -69,7 +69,7 @@ operator:
   tolerations: [{ operator: Exists }]
   affinity: { nodeAffinity: {} }
   priorityClassName: system-cluster-critical
-  extraEnv: [{ name: KVORUM_LEASE_DURATION, value: 6s }]
+  extraEnv: [{ name: KVORUM_LEADER_ELECT_LEASE_DURATION, value: 6s }]
 serviceAccount:
   annotations: { example.com/identity: kvorum }
 networkPolicy:

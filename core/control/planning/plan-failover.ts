@@ -106,7 +106,7 @@ function idleCause(
   if (primary.ringVersion < memory.publishedVersion || primary.replicas.get(partition)?.serving === true) {
     return null;
   }
-  if (view.lastsMs(`idle ${partition}`) < 3 * view.limits.heartbeatMs) return null;
+  if (view.lastsMs(`idle ${partition}`) < 3 * view.limits.heartbeatIntervalMs) return null;
   return {
     reason: `its primary ${primary.id} does not serve`,
     leaveOut: false,

@@ -53,7 +53,7 @@ export function planReplacements(
   for (const { partition, record, need } of needy.sort((a, b) => urgency(a.need) - urgency(b.need))) {
     if (need.joining === null) {
       plan.tasks.push(replacementTask(view, partition, record, need));
-    } else if (copies < view.limits.copiesMax) {
+    } else if (copies < view.limits.maxConcurrentTransfers) {
       copies += 1;
       plan.changes.push({ partition, learner: need.joining, action: 'add', reason: need.reason });
     }

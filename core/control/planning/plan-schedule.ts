@@ -13,7 +13,7 @@ export class PlanSchedule {
   /** Whether the cluster is stable: no pending condition would change with the passage of time alone. */
   isQuiet = false;
 
-  constructor(private readonly heartbeatMs: number) {}
+  constructor(private readonly heartbeatIntervalMs: number) {}
 
   planAtOnce(): void {
     this.isUrgent = true;
@@ -28,7 +28,7 @@ export class PlanSchedule {
   }
 
   isDue(now: number): boolean {
-    const everyMs = (this.isQuiet ? quietHeartbeats : 1) * this.heartbeatMs;
+    const everyMs = (this.isQuiet ? quietHeartbeats : 1) * this.heartbeatIntervalMs;
     return this.isUrgent || this.isWanted || now - this.plannedAt >= everyMs;
   }
 

@@ -58,7 +58,7 @@ export function hearingOf(view: PlanView, { primary, voters }: PartitionRecord):
   for (const voter of voters) {
     const facts = view.workers.get(voter.id);
     if (voter.id === primary.id || facts?.connected !== true || !isPresent(facts, voter)) continue;
-    if (view.now - facts.peersAt > view.limits.suspicionMs) continue;
+    if (view.now - facts.peersAt > view.limits.heartbeatTimeoutMs) continue;
     if (facts.peers.get(primary.id)?.connected === true) found.hear += 1;
     else found.deny += 1;
   }

@@ -103,7 +103,7 @@ export class Reconfiguration {
   private startPause(now: number): void {
     const items = this.inState('pausing');
     this.pauseId = this.dependencies.nextRequestId();
-    for (const item of items) item.deadline = now + this.dependencies.limits.holdMs + resendMs;
+    for (const item of items) item.deadline = now + this.dependencies.limits.writePauseTimeoutMs + resendMs;
     this.sendAll(pauseRequests(items, this.pauseId));
   }
 
@@ -124,7 +124,8 @@ export class Reconfiguration {
   /** Fails partitions that are slow to pause, because clients of the already paused ones are waiting. */
   private giveUpPause(now: number): void {
     const late =
-      this.pausedSince !== null && now - this.pausedSince >= this.dependencies.limits.commitReadyMs;
+      this.pausedSince !== null &&
+      now - this.pausedSince >= this.dependencies.limits.reconfigurationBatchWaitMs;
     for (const item of this.inState('pausing')) {
       if (late || now >= item.deadline) this.fail(item, 'the primary did not hold in time', now);
     }
@@ -159,7 +160,7 @@ export class Reconfiguration {
       } else if (outcome === 'swapped') {
         item.base = current;
         item.state = 'fencing';
-        item.deadline = now + this.stretched(item, this.dependencies.limits.fenceMs);
+        item.deadline = now + this.stretched(item, this.dependencies.limits.fenceTimeoutMs);
       } else if (outcome === 'void' || this.allocations >= allocationsMax) {
         this.fail(item, 'no epoch could be allocated', now);
       }
@@ -217,7 +218,8 @@ export class Reconfiguration {
   /** Returns whether to stop waiting for more voters. A planned change keeps waiting for its live target. */
   private isLate(item: Item, now: number): boolean {
     const { quorumAt, task, base, answered } = item;
-    if (quorumAt === null || now - quorumAt < this.dependencies.limits.commitReadyMs) return false;
+    if (quorumAt === null || now - quorumAt < this.dependencies.limits.reconfigurationBatchWaitMs)
+      return false;
     const desired = base.voters.find((voter) => voter.id === task.preferred[0]);
     const planned = task.kind === 'move' || task.kind === 'replace';
     return (
@@ -278,12 +280,12 @@ export class Reconfiguration {
     if (item.synced.length > syncedBefore) this.giveTimeToOthersOf(item, now);
     if (isSynced(item)) {
       item.state = 'ready';
-      this.commitAt ??= now + this.dependencies.limits.commitReadyMs;
+      this.commitAt ??= now + this.dependencies.limits.reconfigurationBatchWaitMs;
     }
   }
 
   private giveTime(item: Item, now: number): void {
-    item.deadline = now + this.stretched(item, this.dependencies.limits.syncProgressMs);
+    item.deadline = now + this.stretched(item, this.dependencies.limits.syncStallTimeoutMs);
   }
 
   /** Extends the deadlines of the leader's other partitions, which it syncs sequentially as disks allow. */
@@ -306,12 +308,12 @@ export class Reconfiguration {
     }
   }
 
-  /** Commits the ready partitions: immediately if all are ready, otherwise after `commitReadyMs`. */
+  /** Commits the ready partitions: immediately if all are ready, otherwise after `reconfigurationBatchWaitMs`. */
   private commitReady(now: number): void {
     const ready = this.inState('ready');
     if (ready.length === 0 || this.inState('committing').length > 0) return;
     const open = this.list().filter((item) => !hasEnded(item));
-    this.commitAt ??= now + this.dependencies.limits.commitReadyMs;
+    this.commitAt ??= now + this.dependencies.limits.reconfigurationBatchWaitMs;
     if (ready.length < open.length && now < this.commitAt) return;
     this.commitAt = null;
     for (const item of ready) item.state = 'committing';
@@ -375,7 +377,7 @@ export class Reconfiguration {
     if (leftOut.size > 1) return false;
     item.task = { ...item.task, leftOut };
     Object.assign(item, { state: 'fencing', chosen: null, synced: [], progress: 0 });
-    item.deadline = now + this.stretched(item, this.dependencies.limits.fenceMs);
+    item.deadline = now + this.stretched(item, this.dependencies.limits.fenceTimeoutMs);
     item.answers.clear();
     item.answered.clear();
     item.quorumAt = null;

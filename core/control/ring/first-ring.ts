@@ -58,7 +58,7 @@ export class FirstRing {
       return { type: 'wait', awaited };
     }
     this.majoritySince ??= now;
-    const patient = Math.max(lateWorkersMs, this.limits.suspicionMs);
+    const patient = Math.max(lateWorkersMs, this.limits.heartbeatTimeoutMs);
     if (known.length < expected.length && now - this.majoritySince < patient) {
       return {
         type: 'wait',

@@ -229,7 +229,10 @@ export class RingDocument {
       this.loadAt = null;
       this.readAt = now;
       this.token += 1;
-      this.loading = { token: this.token, giveUpAt: now + 2 * this.timeoutFactor * this.limits.casMs };
+      this.loading = {
+        token: this.token,
+        giveUpAt: now + 2 * this.timeoutFactor * this.limits.ringUpdateTimeoutMs,
+      };
       this.emit({ type: 'load', token: this.token });
       return;
     }
@@ -282,7 +285,7 @@ export class RingDocument {
       return;
     }
     this.swapping = null;
-    if (now - swap.startedAt <= this.limits.casMs) {
+    if (now - swap.startedAt <= this.limits.ringUpdateTimeoutMs) {
       this.timeoutFactor = Math.max(1, timeoutFactorKept * this.timeoutFactor);
     }
     if (this.absent) {
@@ -330,7 +333,7 @@ export class RingDocument {
   private startSwap(expected: string | null, record: RingRecord, changes: RingChange[], now: number): void {
     this.token += 1;
     // Allow a small margin, so that a response sent just within the limit still arrives.
-    const giveUpAt = now + this.timeoutFactor * this.limits.casMs + 50;
+    const giveUpAt = now + this.timeoutFactor * this.limits.ringUpdateTimeoutMs + 50;
     this.swapping = { token: this.token, startedAt: now, changes, record, giveUpAt };
     const notes = this.keeper.notes(record);
     this.emit({ type: 'swap', token: this.token, expected, record, notes });

@@ -23,7 +23,7 @@ export class SettlingPartitions {
 
   /** Updates the state. Call it in every planning pass. */
   look(view: PlanView): void {
-    this.settleMs = settleHeartbeats * view.limits.heartbeatMs;
+    this.settleMs = settleHeartbeats * view.limits.heartbeatIntervalMs;
     for (const partition of view.record.partitions.keys()) {
       if (isHealthy(view, partition)) this.unevenSince.delete(partition);
       else if (!isWhole(view, partition)) this.unevenSince.set(partition, -Infinity);

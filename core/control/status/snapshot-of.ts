@@ -23,7 +23,7 @@ import { ongoingWork } from './ongoing-work.js';
 import { restartSafety } from './restart-safety.js';
 
 export type ControlSnapshot = Pick<ClusterSnapshot, 'workers' | 'ages' | 'partitions' | 'works'> & {
-  head: Omit<ClusterHead, 'controller' | 'active' | 'remainingMs' | 'suspicionMs'>;
+  head: Omit<ClusterHead, 'controller' | 'active' | 'remainingMs' | 'heartbeatTimeoutMs'>;
 };
 
 export function snapshotOf(controllerView: ControllerView): ControlSnapshot {

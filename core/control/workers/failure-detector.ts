@@ -1,7 +1,7 @@
 /**
  * Distinguishes dead workers from slow ones. Missed heartbeats, a closed connection, a failed readiness check
  * and peer reports raise a suspicion, which a direct probe then verifies. A refused connection means dead
- * immediately. Timeouts mean dead after `probesMax` probes, unless the worker responds to a probe relayed by
+ * immediately. Timeouts mean dead after `maxFailedProbes` probes, unless the worker responds to a probe relayed by
  * another worker.
  *
  *   unknown, alive --(missed heartbeats, disconnect, peer reports)--> suspected --(refused, timeouts)--> dead
@@ -92,7 +92,7 @@ export class FailureDetector {
     suspicion.token = null;
     if (outcome === 'answered') {
       suspicion.silentCount = 0;
-      suspicion.nextAt = now + this.limits.heartbeatMs;
+      suspicion.nextAt = now + this.limits.heartbeatIntervalMs;
       if (facts.liveness === 'unknown') facts.liveness = 'suspected';
       return;
     }
@@ -103,11 +103,11 @@ export class FailureDetector {
     }
     if (heardSince) {
       suspicion.silentCount = 0;
-      suspicion.nextAt = now + this.limits.heartbeatMs;
+      suspicion.nextAt = now + this.limits.heartbeatIntervalMs;
       return;
     }
     suspicion.silentCount += 1;
-    if (suspicion.silentCount < this.limits.probesMax) return this.probe(facts, suspicion, now);
+    if (suspicion.silentCount < this.limits.maxFailedProbes) return this.probe(facts, suspicion, now);
     this.declareDead(facts, 'silence', now);
   }
 
@@ -115,9 +115,9 @@ export class FailureDetector {
     this.token += 1;
     suspicion.token = this.token;
     suspicion.startedAt = suspicion.silentCount === 0 ? now : suspicion.startedAt;
-    suspicion.giveUpAt = now + this.limits.probeMs + 50;
+    suspicion.giveUpAt = now + this.limits.probeTimeoutMs + 50;
     if (facts.liveness === 'alive' && !this.heardRecently(facts, now)) facts.liveness = 'suspected';
-    this.emit({ type: 'probe', token: this.token, worker: facts.id, timeoutMs: this.limits.probeMs });
+    this.emit({ type: 'probe', token: this.token, worker: facts.id, timeoutMs: this.limits.probeTimeoutMs });
     this.sendThroughOthers(facts);
   }
 
@@ -125,7 +125,7 @@ export class FailureDetector {
    * Probes a dead worker through relays, because it may be reachable by its peers but not by the controller.
    */
   private askThroughOthers(facts: WorkerFacts, now: number): void {
-    if (now - (this.askedAt.get(facts.id) ?? -Infinity) < this.limits.suspicionMs) return;
+    if (now - (this.askedAt.get(facts.id) ?? -Infinity) < this.limits.heartbeatTimeoutMs) return;
     this.askedAt.set(facts.id, now);
     this.sendThroughOthers(facts);
   }
@@ -149,7 +149,7 @@ export class FailureDetector {
   }
 
   private heardRecently(facts: WorkerFacts, now: number): boolean {
-    return now - facts.heardAt <= this.limits.suspicionMs;
+    return now - facts.heardAt <= this.limits.heartbeatTimeoutMs;
   }
 
   private isSuspicious(facts: WorkerFacts, now: number): boolean {
@@ -171,7 +171,7 @@ export class FailureDetector {
       if (view.connected) return false;
       if (now - view.since >= 0) complaints += 1;
     }
-    return complaints >= 2 && now - facts.heardAt > this.limits.heartbeatMs;
+    return complaints >= 2 && now - facts.heardAt > this.limits.heartbeatIntervalMs;
   }
 
   private declareDead(facts: WorkerFacts, lostBy: 'refusal' | 'silence', now: number): void {

@@ -37,7 +37,7 @@ function newReceiver(epoch: number, leader: WorkerId, now: number, copy: Receive
 
 /** Returns the time without progress after which a snapshot transfer is aborted, in milliseconds. */
 function copyTimeoutMs(limits: Limits): number {
-  return 20 * limits.syncProgressMs;
+  return 20 * limits.syncStallTimeoutMs;
 }
 
 /**
@@ -46,7 +46,7 @@ function copyTimeoutMs(limits: Limits): number {
  * transfer would restart indefinitely.
  */
 function restMs(bytes: number, limits: Limits): number {
-  const paceMs = (bytes * 1_000) / limits.copyBytesPerSecondMax;
+  const paceMs = (bytes * 1_000) / limits.maxTransferRate;
   return Math.min(paceMs, restMsMax, copyTimeoutMs(limits) / 2);
 }
 
@@ -64,7 +64,7 @@ export class CatchUp {
     const same = known?.epoch === epoch && known.leader === leader;
     // Allow more time during a snapshot transfer: a chunk may wait for a checkpoint on either disk, and a
     // timeout restarts the transfer.
-    const timeoutMs = (known?.copy ?? null) === null ? limits.syncProgressMs : copyTimeoutMs(limits);
+    const timeoutMs = (known?.copy ?? null) === null ? limits.syncStallTimeoutMs : copyTimeoutMs(limits);
     if (same && known.reported && now - known.progressAt < timeoutMs) return;
     if (replica.tableBusy || replica.deleting) return;
     const copy = same && known.copy?.staged === true ? known.copy : null;
@@ -153,10 +153,10 @@ export class CatchUp {
     receiver.gatheredBytes += bytes;
     this.context.measured.catchUpBytesReceived += bytes;
     receiver.gathered.push(...entries);
-    // The leader may hold up to `applyLagBytesMax` of unapplied entries in memory, so at least that much must
+    // The leader may hold up to `maxApplyLagBytes` of unapplied entries in memory, so at least that much must
     // be accepted.
-    const { syncBytesMax, applyLagBytesMax } = this.context.limits;
-    if (receiver.gatheredBytes > 2 * Math.max(syncBytesMax, applyLagBytesMax)) {
+    const { maxSyncBytes, maxApplyLagBytes } = this.context.limits;
+    if (receiver.gatheredBytes > 2 * Math.max(maxSyncBytes, maxApplyLagBytes)) {
       replica.receiver = null;
     } else if (message.last) {
       this.switchTo(replica, receiver, message.epochStarts, copy);

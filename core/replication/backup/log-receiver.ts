@@ -182,7 +182,7 @@ export class LogReceiver {
     const { limits, now } = this.context;
     const keepsPromise = holds('fence-after-pending-appends') && holds('refuse-below-promise');
     if (replica.promisedEpoch > message.epoch && keepsPromise) return;
-    const leaseMs = message.wantsLease ? limits.leaseMs : 0;
+    const leaseMs = message.wantsLease ? limits.readLeaseDurationMs : 0;
     if (leaseMs > 0) grant(replica.grants, message.epoch, now + leaseMs);
     this.context.send(from, {
       type: 'ack',

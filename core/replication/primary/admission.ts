@@ -38,13 +38,13 @@ export function refusalOfWrite(
   if (context.heldWrites !== null) return notApplied('moving', 'writes are held for a moment, for a backup');
   const reason = diskPressure.reasonToRefuse(leader, isTakenWhenFull(operation) ? 'delete' : 'put');
   if (reason !== '') return notApplied(diskPressure.isLocked ? 'unavailable' : 'full', reason);
-  if (leader.pending.length >= limits.uncommittedEntriesMax) {
+  if (leader.pending.length >= limits.maxUncommittedEntries) {
     return notApplied('overloaded', 'too many writes of this partition are in flight');
   }
   // A single write is always admitted: a transaction, such as a write with a TTL, can exceed a low limit.
   if (
     leader.pending.length > 0 &&
-    leader.pendingBytes + operation.value.length > limits.uncommittedBytesMax
+    leader.pendingBytes + operation.value.length > limits.maxUncommittedBytes
   ) {
     return notApplied('overloaded', 'too many bytes of this partition are in flight');
   }

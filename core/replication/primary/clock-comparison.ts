@@ -27,17 +27,17 @@ export class ClockComparison {
 
   /** Compares the two clocks. Called at the start of each step. */
   compare(at: Instant): void {
-    const { leaseMs, leaseMarginMs } = this.context.limits;
+    const { readLeaseDurationMs, readLeaseMarginMs } = this.context.limits;
     const gap = at.wall - at.now;
     const known = this.gapMs;
-    if (known !== null && Math.abs(gap - known) <= leaseMarginMs / 2) return;
+    if (known !== null && Math.abs(gap - known) <= readLeaseMarginMs / 2) return;
     this.gapMs = gap;
     if (known === null) {
       this.countedGapMs = gap;
       return;
     }
     if (holds('clocks-compared')) dropLeases(this.context);
-    if (Math.abs(gap - this.countedGapMs) <= leaseMs / 4) return;
+    if (Math.abs(gap - this.countedGapMs) <= readLeaseDurationMs / 4) return;
     this.countedGapMs = gap;
     this.context.measured.clockJumps += 1;
   }
@@ -46,7 +46,7 @@ export class ClockComparison {
   heard(clock: PeerClock, sentAt: number): void {
     const { now, limits } = this.context;
     const behindMs = clock.heard(sentAt, now);
-    if (behindMs <= limits.leaseMarginMs / 2 || !holds('peer-clocks-heard')) return;
+    if (behindMs <= limits.readLeaseMarginMs / 2 || !holds('peer-clocks-heard')) return;
     dropLeases(this.context);
     this.context.logSeldom('leases dropped: this machine may have stood still', {
       forMs: Math.round(behindMs),

@@ -32,7 +32,7 @@ export class CopySender {
       if (progress.copy.handle >= 0) this.sendOffer(replica, leader, progress, progress.copy);
       return;
     }
-    if (replica.tableBusy || this.context.copiesSent >= this.context.limits.copiesMax) return;
+    if (replica.tableBusy || this.context.copiesSent >= this.context.limits.maxConcurrentTransfers) return;
     this.context.copyCounter += 1;
     const copy: SentCopy = {
       number: leader.epoch * 1_024 + (this.context.copyCounter % 1_024),
@@ -95,7 +95,7 @@ export class CopySender {
     this.context.emit({
       type: 'readCopy',
       handle: copy.handle,
-      bytesMax: Math.min(chunkBytes, this.context.limits.syncBytesMax / 2),
+      bytesMax: Math.min(chunkBytes, this.context.limits.maxSyncBytes / 2),
       done: ({ rows, last }) => {
         copy.reading = false;
         if (progress.copy !== copy) return;

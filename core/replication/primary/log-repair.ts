@@ -96,7 +96,7 @@ export class LogRepair {
   }
 
   /**
-   * Sends the next segment of a sync. A sync that exceeds `syncBytesMax` switches to a snapshot if that would
+   * Sends the next segment of a sync. A sync that exceeds `maxSyncBytes` switches to a snapshot if that would
    * skip entries. A snapshot contains only applied entries, so a long unapplied tail is still sent from the
    * log, at one segment per tick.
    *
@@ -104,7 +104,7 @@ export class LogRepair {
    */
   private sendPart(replica: Replica, leader: Leader, progress: Progress, job: SyncJob, paced = false): void {
     if (replica.leader !== leader || progress.syncNumber !== job.number) return;
-    const isLong = job.bytes > this.context.limits.syncBytesMax;
+    const isLong = job.bytes > this.context.limits.maxSyncBytes;
     if (isLong && replica.log.appliedSeq > job.cutTo) return this.copies.offer(replica, leader, progress);
     if (isLong && !paced) {
       progress.nextPart = () => this.sendPart(replica, leader, progress, job, true);
@@ -112,7 +112,7 @@ export class LogRepair {
     }
     // Keep segments small relative to the limit, so that the leader switches to a snapshot before the
     // receiver's buffer overflows.
-    const bytesMax = Math.min(partBytes, this.context.limits.syncBytesMax / 2);
+    const bytesMax = Math.min(partBytes, this.context.limits.maxSyncBytes / 2);
     const share = this.context.peers.get(progress.id)?.share;
     if (share?.takeSync(bytesMax, job.bytes === 0, this.context.now) === false) {
       progress.nextPart = () => this.sendPart(replica, leader, progress, job, paced);

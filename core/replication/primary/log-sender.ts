@@ -210,7 +210,7 @@ export class LogSender {
     const from = holds('grant-echoes-send-time') ? message.sentAt : this.context.now;
     progress.leaseUntil = Math.max(
       progress.leaseUntil,
-      from + message.leaseMs - this.context.limits.leaseMarginMs,
+      from + message.leaseMs - this.context.limits.readLeaseMarginMs,
     );
   }
 
@@ -239,9 +239,10 @@ export class LogSender {
    * empty appends at its acknowledged position.
    */
   private rest(progress: Progress, leader: Leader): void {
-    const { leaseRenewalMs } = this.context.limits;
+    const { readLeaseRenewIntervalMs } = this.context.limits;
     progress.refusedEntries = true;
-    progress.restUntil = (Math.floor(this.context.now / leaseRenewalMs) + 1) * leaseRenewalMs;
+    progress.restUntil =
+      (Math.floor(this.context.now / readLeaseRenewIntervalMs) + 1) * readLeaseRenewIntervalMs;
     progress.rewoundAtRound = leader.round;
     if (progress.state === 'inSync') progress.nextSeq = progress.matchSeq + 1;
   }
@@ -294,7 +295,7 @@ export class LogSender {
       return false;
     return (
       progress.matchSeq === replica.log.lastSeq &&
-      this.context.now - leader.readAt > this.context.limits.leaseIdleMs
+      this.context.now - leader.readAt > this.context.limits.readLeaseIdleTimeoutMs
     );
   }
 
@@ -326,13 +327,15 @@ export class LogSender {
       nextPart?.();
       if (!this.context.peers.has(progress.id)) continue;
       const stuck =
-        progress.nextSeq - 1 > progress.matchSeq && now - progress.ackedAt > limits.syncProgressMs;
+        progress.nextSeq - 1 > progress.matchSeq && now - progress.ackedAt > limits.syncStallTimeoutMs;
       if (progress.state === 'inSync' && stuck) {
         progress.nextSeq = progress.matchSeq + 1;
         progress.ackedAt = now;
         this.sendNext(replica, leader, progress, false);
       }
-      const everyMs = this.isIdle(replica, leader, progress) ? limits.idleRenewalMs : limits.leaseRenewalMs;
+      const everyMs = this.isIdle(replica, leader, progress)
+        ? limits.idleHeartbeatIntervalMs
+        : limits.readLeaseRenewIntervalMs;
       // Align the renewals of all partitions, so that they share one frame per peer and the worker can sleep
       // in between.
       const isDue = Math.floor(now / everyMs) > Math.floor(progress.sentAt / everyMs);

@@ -15,7 +15,7 @@ import type { Replica } from '../state/replica.js';
  * The read modes: `lease` serves reads under a read lease, and `confirmed` requires a quorum round for every
  * read.
  */
-export const readRights = ['lease', 'confirmed'] as const;
+export const readRights = ['lease', 'quorum'] as const;
 export type ReadRight = (typeof readRights)[number];
 
 /**
@@ -32,7 +32,7 @@ export function isServing(replica: Replica): boolean {
 /** Returns whether the primary may serve a read now without a quorum round. */
 export function hasLease(context: Context, replica: Replica, leader: Leader): boolean {
   if (!holds('lease-for-reads')) return true;
-  if (context.reads === 'confirmed' && holds('confirmed-where-asked')) return leader.voters.length === 1;
+  if (context.reads === 'quorum' && holds('confirmed-where-asked')) return leader.voters.length === 1;
   if (replica.releasedEpoch >= leader.epoch && holds('no-lease-after-release')) {
     return leader.voters.length === 1;
   }

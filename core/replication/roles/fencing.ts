@@ -49,7 +49,7 @@ export class Fencing {
       epoch: request.epoch,
       waiting: [],
       answered: [],
-      giveUpAt: context.now + 2 * context.limits.fenceMs,
+      giveUpAt: context.now + 2 * context.limits.fenceTimeoutMs,
     };
     for (const partition of request.partitions) {
       if (!context.isPartition(partition)) continue;

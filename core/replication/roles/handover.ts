@@ -27,7 +27,7 @@ export class Handover {
         });
         continue;
       }
-      const giveUpAt = this.context.now + this.context.limits.holdMs;
+      const giveUpAt = this.context.now + this.context.limits.writePauseTimeoutMs;
       leader.pause = { controller, requestId: request.requestId, target, giveUpAt, told: false };
       this.tellIfCaughtUp(replica, leader, leader.pause);
     }
@@ -69,7 +69,7 @@ export class Handover {
     const caughtUp = progress?.storeId === pause.target.storeId && progress.matchSeq >= replica.log.lastSeq;
     if (!isSelf && !caughtUp) return;
     pause.told = true;
-    pause.giveUpAt = this.context.now + 2 * this.context.limits.holdMs;
+    pause.giveUpAt = this.context.now + 2 * this.context.limits.writePauseTimeoutMs;
     this.releaseLeases(replica, leader);
     const { partition } = replica;
     const { lastSeq } = replica.log;

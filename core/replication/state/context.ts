@@ -140,7 +140,7 @@ export class Context {
     readonly measured = new Measurements(),
     position: () => number = () => 0,
   ) {
-    this.rowCache = new RowCache(limits.knownRowsBytesMax);
+    this.rowCache = new RowCache(limits.rowCacheSize);
     this.standing = new StoreStanding(this, position);
   }
 

@@ -19,7 +19,7 @@ import type { Replica } from './replica.js';
 /** The limits that control the retention of idempotency records. */
 export type RememberedLimits = Pick<
   Limits,
-  'idempotencyMs' | 'idempotencyLeastMs' | 'idempotencyKeysPerPartitionMax'
+  'idempotencyTtlMs' | 'idempotencyMinTtlMs' | 'maxIdempotencyKeysPerPartition'
 >;
 
 /**
@@ -31,7 +31,7 @@ const ticksAwake = 10;
 /** Advances `awakeMs`. Call this at the start of each step, before `context.now` is updated. */
 export function countAwake(context: Context, now: number): void {
   const passedMs = now - context.now;
-  const awakeMs = Math.min(passedMs, ticksAwake * context.limits.tickMs);
+  const awakeMs = Math.min(passedMs, ticksAwake * context.limits.tickIntervalMs);
   context.awakeMs += holds('awake-time-only') ? awakeMs : passedMs;
 }
 
@@ -70,7 +70,7 @@ export function nextLogTime({ awakeMs, wall }: Context, { logTimeAtZero }: Repli
  * milliseconds of log time. The count limit never evicts a recent record, for which a retry may be in flight.
  */
 export function rememberedMs(keys: number, limits: RememberedLimits): number {
-  const { idempotencyMs, idempotencyLeastMs, idempotencyKeysPerPartitionMax } = limits;
-  if (keys <= idempotencyKeysPerPartitionMax) return idempotencyMs;
-  return holds('young-keys-stay') ? Math.min(idempotencyLeastMs, idempotencyMs) : -1;
+  const { idempotencyTtlMs, idempotencyMinTtlMs, maxIdempotencyKeysPerPartition } = limits;
+  if (keys <= maxIdempotencyKeysPerPartition) return idempotencyTtlMs;
+  return holds('young-keys-stay') ? Math.min(idempotencyMinTtlMs, idempotencyTtlMs) : -1;
 }

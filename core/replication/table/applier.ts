@@ -34,7 +34,7 @@ const fullRetryMs = 200;
 /** Fractions of the apply lag limits at which a batch is started immediately. */
 const gatheredShare = { entries: 1 / 3, bytes: 1 / 4 };
 /**
- * Fraction of `applyLagEntriesMax` that is released from memory per step. Releasing a whole batch would block
+ * Fraction of `maxApplyLagEntries` that is released from memory per step. Releasing a whole batch would block
  * the event loop for tens of milliseconds.
  */
 const finishedShare = 1 / 120;
@@ -106,14 +106,14 @@ export class Applier {
    */
   measureLag(): void {
     const { context } = this;
-    const { applyLagEntriesMax, applyLagBytesMax } = context.limits;
+    const { maxApplyLagEntries, maxApplyLagBytes } = context.limits;
     this.entries = 0;
     for (const { log } of context.replicas.values()) this.entries += log.tail.length;
     this.bytesAtMost += context.takenBytes;
     context.takenBytes = 0;
-    const bytesThatMatter = this.underWay ? applyLagBytesMax : applyLagBytesMax * gatheredShare.bytes;
+    const bytesThatMatter = this.underWay ? maxApplyLagBytes : maxApplyLagBytes * gatheredShare.bytes;
     if (this.bytesAtMost >= bytesThatMatter) this.bytesAtMost = this.countBytes();
-    context.lagging = this.entries >= applyLagEntriesMax || this.bytesAtMost >= applyLagBytesMax;
+    context.lagging = this.entries >= maxApplyLagEntries || this.bytesAtMost >= maxApplyLagBytes;
   }
 
   /**
@@ -122,9 +122,9 @@ export class Applier {
    */
   get hasRoomForLarge(): boolean {
     const { context } = this;
-    const bytesMax = context.limits.applyLagBytesMax / 2;
+    const bytesMax = context.limits.maxApplyLagBytes / 2;
     if (this.bytesAtMost + context.takenBytes < bytesMax) return true;
-    if (context.now - this.countedAt >= context.limits.tickMs) {
+    if (context.now - this.countedAt >= context.limits.tickIntervalMs) {
       this.bytesAtMost = this.countBytes();
       this.countedAt = context.now;
       context.takenBytes = 0;
@@ -214,8 +214,8 @@ export class Applier {
       now - this.waitingSince >= limits.applyDelayMs ||
       this.turn() !== this.waitingSinceTurn ||
       diskPressure.isScarce ||
-      this.entries >= limits.applyLagEntriesMax * gatheredShare.entries ||
-      this.bytesAtMost >= limits.applyLagBytesMax * gatheredShare.bytes
+      this.entries >= limits.maxApplyLagEntries * gatheredShare.entries ||
+      this.bytesAtMost >= limits.maxApplyLagBytes * gatheredShare.bytes
     );
   }
 
@@ -253,7 +253,7 @@ export class Applier {
    * iterations.
    */
   private finishSome(): void {
-    let left = Math.ceil(this.context.limits.applyLagEntriesMax * finishedShare);
+    let left = Math.ceil(this.context.limits.maxApplyLagEntries * finishedShare);
     while (left > 0) {
       const batch = this.finishing.shift();
       if (batch === undefined) break;
@@ -311,7 +311,7 @@ export class Applier {
     // Stay well below the per-partition limit, because a log that exceeds it loses all its history.
     this.historyBytes = Math.min(
       historyShare(sizes, limits.historyBytes),
-      limits.logBytesPerPartitionMax / 2,
+      limits.maxLogBytesPerPartition / 2,
     );
   }
 
@@ -339,7 +339,7 @@ export class Applier {
     const { limits, diskPressure, peers } = this.context;
     const { log } = replica;
     const { baseSeq } = log.durable;
-    const isTooLarge = log.bytes > limits.logBytesPerPartitionMax || diskPressure.isLogTooLarge;
+    const isTooLarge = log.bytes > limits.maxLogBytesPerPartition || diskPressure.isLogTooLarge;
     // A snapshot needs more disk space than the entries that it replaces. When space is low, keep the entries
     // that connected peers need, so that only disconnected peers require a snapshot.
     const kept = isTooLarge

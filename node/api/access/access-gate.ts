@@ -34,7 +34,7 @@ export interface AccessGateOptions {
 }
 
 const usualHelp =
-  "'kvorum token new' makes one, and whoever runs the store adds its hash to the file given with --access.";
+  "'kvorum token new' makes one, and whoever runs the store adds its hash to the file given with --access-policy-file.";
 
 /** How often an import checks whether the audit log has caught up. */
 const auditPollMs = 50;
@@ -62,7 +62,7 @@ export class AccessGate implements Gate {
   }
 
   get isOpen(): boolean {
-    return this.mode === 'open';
+    return this.mode === 'disabled';
   }
 
   adopt(rules: AccessRules): void {
@@ -81,7 +81,7 @@ export class AccessGate implements Gate {
   }
 
   check(visit: Visit, call: Call): void {
-    if (this.mode === 'open') return;
+    if (this.mode === 'disabled') return;
     let client: KnownClient;
     try {
       client = this.clientOf(visit);
@@ -92,14 +92,14 @@ export class AccessGate implements Gate {
     const need = client.rights.lacking(needsOf(call));
     if (need === null) return;
     const error = new KvorumError('forbidden', `You are ${client.subject}, who may not ${needText(need)}.`);
-    const isObserved = this.mode === 'observe';
+    const isObserved = this.mode === 'permissive';
     this.auditor.denied(client.subject, visit, call, { need, status: error.kind.status, isObserved });
     if (!isObserved) throw error;
     this.wouldRefuse.forbidden += 1;
   }
 
   permits({ client }: Visit, need: Need): boolean {
-    return this.mode === 'open' || this.mode === 'observe' || client?.rights.lacking([need]) === null;
+    return this.mode === 'disabled' || this.mode === 'permissive' || client?.rights.lacking([need]) === null;
   }
 
   admit({ client = null }: Visit): void {
@@ -126,7 +126,7 @@ export class AccessGate implements Gate {
   }
 
   delayMs(visit: Visit): number {
-    if (this.mode === 'open') return 0;
+    if (this.mode === 'disabled') return 0;
     return this.auditor.isBacklogged ? auditPollMs : this.byteDelayMs(visit);
   }
 
@@ -135,7 +135,7 @@ export class AccessGate implements Gate {
   }
 
   private refuseStranger(visit: Visit, call: Call, error: unknown): void {
-    const isObserved = this.mode === 'observe';
+    const isObserved = this.mode === 'permissive';
     if (!(error instanceof KvorumError)) throw error;
     // The token has not been verified yet, so this is not an authentication failure.
     if (error instanceof NotProvedYet || error.code === 'overloaded') {
@@ -149,7 +149,7 @@ export class AccessGate implements Gate {
   }
 
   answered(visit: Visit, call: Call, status: number | undefined, responseBytes = 0): void {
-    if (this.mode === 'open') return;
+    if (this.mode === 'disabled') return;
     this.auditor.done(() => visit.client?.subject ?? strangerName(visit.authorization), visit, call, status);
     this.charge(visit, responseBytes);
   }
@@ -165,7 +165,7 @@ export class AccessGate implements Gate {
   }
 
   identify(authorization: string | null, address: string): Identity {
-    if (this.mode === 'open') return everybody;
+    if (this.mode === 'disabled') return everybody;
     return this.clientOf({ authorization, requestId: '', address });
   }
 

@@ -31,7 +31,7 @@ export class Auditor {
   }
 
   denied(who: string, visit: Visit, call: Call, { need, status, isObserved }: Denial): void {
-    if (this.log.level === 'off') return;
+    if (this.log.level === 'none') return;
     const [first] = needsOf(call);
     const missing = need ?? first;
     const what = missing === undefined ? { verb: call.type } : { verb: missing.verb, ...namesOf(missing) };
@@ -44,7 +44,7 @@ export class Auditor {
     const { level } = this.log;
     // A request that was admitted and later denied has already been recorded.
     const isDenied = status === 401 || status === 403;
-    if (level === 'off' || level === 'denied' || isDenied) return;
+    if (level === 'none' || level === 'denied' || isDenied) return;
     for (const need of needsOf(call)) {
       if (level === 'writes' && !isWrite(need)) continue;
       const what = { verb: need.verb, ...namesOf(need) };

@@ -17,10 +17,10 @@ import { AccessGate } from './access-gate.js';
 
 export interface GateSettings {
   /** Path of the access policy file, or an empty string for none. */
-  access: string;
-  audit: AuditLevel;
+  accessPolicyFile: string;
+  auditLevel: AuditLevel;
   /** Whether to reject all requests until the cluster has distributed an access policy. */
-  waitForAccess: boolean;
+  waitForAccessPolicy: boolean;
 }
 
 export interface GateParts {
@@ -44,7 +44,7 @@ const clusterHelp =
 
 export function gateOf(settings: GateSettings, parts: GateParts): AccessGate {
   const { keys, kept, metrics, logger, worker } = parts;
-  const audit = new AuditLog(settings.audit);
+  const audit = new AuditLog(settings.auditLevel);
   const gate = new AccessGate({
     isOwn: (authorization) => isOwnAuthorization(keys, authorization),
     audit,
@@ -60,8 +60,8 @@ export function gateOf(settings: GateSettings, parts: GateParts): AccessGate {
   metrics.total(accessMetrics.refusedDocuments, () => kept?.refused ?? 0);
   const problem =
     kept === undefined
-      ? followFile(gate, settings.access, logger)
-      : followCluster(gate, kept, settings.waitForAccess, parts);
+      ? followFile(gate, settings.accessPolicyFile, logger)
+      : followCluster(gate, kept, settings.waitForAccessPolicy, parts);
   parts.rejected?.track('access_policy', problem);
   return gate;
 }
@@ -92,7 +92,7 @@ function followCluster(
 ): () => string {
   let current = '';
   const isNew = kept.found === null && kept.refused === 0;
-  if (!mustWait && isNew) gate.adopt({ mode: 'open', grants: [], issuers: [] });
+  if (!mustWait && isNew) gate.adopt({ mode: 'disabled', grants: [], issuers: [] });
   else logger.info('nobody is let in until another process has said who may do what');
   kept.adopt = ({ version, body }) => {
     const { rules, leftOut } = readRules(textOf(body));

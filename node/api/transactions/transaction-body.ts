@@ -88,7 +88,7 @@ function parseIncrement(row: Fields, where: string, limits: Limits): Increment {
   };
   return {
     type: 'increment',
-    key: keyIn(row, where, limits.keyBytesMax),
+    key: keyIn(row, where, limits.maxKeyBytes),
     by: integer('by'),
     min: (row.min ?? null) === null ? null : integer('min'),
     max: (row.max ?? null) === null ? null : integer('max'),
@@ -98,7 +98,7 @@ function parseIncrement(row: Fields, where: string, limits: Limits): Increment {
 }
 
 function parseAppend(row: Fields, where: string, limits: Limits): Append {
-  const key = keyIn(row, where, limits.keyBytesMax);
+  const key = keyIn(row, where, limits.maxKeyBytes);
   const delayMs = row.delay === undefined ? 0 : delayMsOf(row.delay, delaySecondsMax, 'delay', where);
   return {
     type: 'append',

@@ -22,7 +22,7 @@ export class TransactionEndpoint implements Endpoint<TransactionCommand> {
     private readonly limits: Limits,
   ) {
     // A transaction becomes one log entry, like a value.
-    this.bodyBytesMax = limits.valueBytesMax;
+    this.bodyBytesMax = limits.maxValueBytes;
   }
 
   bodyTooLarge(): KvorumError {

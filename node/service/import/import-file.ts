@@ -100,12 +100,12 @@ export class ImportFile {
    * @throws {@link ImportError}, or the error of `body`.
    */
   async run(body: AsyncIterable<Uint8Array>): Promise<ImportResult> {
-    const { valueBytesMax } = this.options.limits;
-    const splitter = new NdjsonLines(6 * valueBytesMax + 64 * 1024);
+    const { maxValueBytes } = this.options.limits;
+    const splitter = new NdjsonLines(6 * maxValueBytes + 64 * 1024);
     for await (const piece of body) {
       const { lines, isTooLong } = splitter.push(piece);
       for (const line of lines) await this.addLine(line);
-      const limit = `a value is at most ${valueBytesMax} bytes (--value-bytes-max)`;
+      const limit = `a value is at most ${maxValueBytes} bytes (--max-value-bytes)`;
       if (isTooLong) throw this.failure('invalid-import', `line ${this.lines + 1} is too long: ${limit}`);
     }
     await this.addLine(splitter.rest());

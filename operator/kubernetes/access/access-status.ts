@@ -100,7 +100,7 @@ export function accessStatus(object: ApiObject, facts: AccessFacts): AccessStatu
 
 function readinessOf(name: string, { mode, fault, enforced }: AccessFacts) {
   if (fault !== '') return { status: 'False', reason: 'InvalidSpec', message: `It allows nothing: ${fault}` };
-  if (mode === 'open') {
+  if (mode === 'disabled') {
     const message = 'Everybody may do everything, while clients.auth of the KvorumCluster is open';
     return { status: 'True', reason: 'AuthDisabled', message };
   }

@@ -134,10 +134,10 @@ export class ClusterAccess {
     const isListed = watches.accesses.isListedUnder(schemaVersion);
     const objects = isListed ? watches.accesses.all().filter((object) => isOf(name, object)) : [];
     const read = readAccess(objects);
-    let body = compileAccess({ ...entry, auth: 'open' }, read, []);
+    let body = compileAccess({ ...entry, auth: 'disabled' }, read, []);
     let problem = '';
     let known: TokenIssuer[] = [];
-    if (mode !== 'open') {
+    if (mode !== 'disabled') {
       const before = statusOf(cluster);
       const { issuers, problems, isKnown } = this.keys.look(claimsIn(read.grants), before.issuers ?? []);
       known = issuers;
@@ -220,7 +220,7 @@ export class ClusterAccess {
     const access = { mode, version, hash, enforcedBy: text, message };
     const { issuers: _issuers, ...before } = statusOf(cluster);
     // Propagation is not reported while authentication is disabled.
-    if (mode === 'open' || sameStatus(access, before)) return true;
+    if (mode === 'disabled' || sameStatus(access, before)) return true;
     // The issuers are missing if the version was chosen while status writes were suspended.
     return this.writeAccess(cluster, before.hash === hash ? access : { ...access, issuers });
   }

@@ -60,7 +60,7 @@ export function compileAccess(
   issuers: readonly TokenIssuer[],
 ): string {
   // Without authentication, grants and issuers are irrelevant. Omitting them avoids needless policy updates.
-  if (mode === 'open') return formatRules({ mode, grants: [], issuers: [], tls });
+  if (mode === 'disabled') return formatRules({ mode, grants: [], issuers: [], tls });
   const sorted = [...grants].sort((a, b) => (a.name < b.name ? -1 : 1));
   const fixedBytes = Buffer.byteLength(formatRules({ mode, audit, grants: [], issuers, tls }));
   let left = accessBytesMax - fixedBytes - rejectedBytesMax;

@@ -3,6 +3,7 @@
  */
 import type { V1Job } from '@kubernetes/client-node';
 import { formatTarget } from '../../../core/backup/target-spec.js';
+import { withDeprecatedVariables } from '../../../platform/configuration/deprecated-settings.js';
 import type { TargetSpec } from '../../../core/backup/target-spec.js';
 import type { Json, Pod } from '../api/api-objects.js';
 import { backupParts, identityParts } from '../objects/backup-volume.js';
@@ -54,9 +55,11 @@ export function testRestoreJob(
   const { spec } = cluster;
   const parts = [backupParts(spec.backup.secret), identityParts(identity), claimAccessParts(cluster, target)];
   const [volumes, mounts] = [parts.flatMap((part) => part.volumes), parts.flatMap((part) => part.mounts)];
-  const variables = Object.assign({}, ...parts.map((part) => part.variables)) as Record<string, string>;
+  // The source cluster is passed as a variable, because the 0.2.0 image rejects flags that it does not know.
+  const variables = withDeprecatedVariables({ KVORUM_SOURCE_CLUSTER: clusterIdOf(cluster) });
+  for (const part of parts) Object.assign(variables, part.variables);
   // Without --backup, the Job selects the point that a real restore would, including the log archive.
-  const chosen = ['--from', formatTarget(target), '--store', clusterIdOf(cluster)];
+  const chosen = ['--from', formatTarget(target)];
   const { requests } = spec.resources;
   const labels = { ...labelsOf(cluster.name, 'test-restore'), ...notForVelero };
   return {

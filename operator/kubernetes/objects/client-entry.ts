@@ -27,7 +27,7 @@ export function entryParts(cluster: KvorumCluster): EntryParts {
       KVORUM_TLS: 'none',
       KVORUM_TLS_CERT: `${folder}/tls.crt`,
       KVORUM_TLS_KEY: `${folder}/tls.key`,
-      ...(cluster.spec.localDoor ? { KVORUM_LOCAL_DOOR: 'true' } : {}),
+      ...(cluster.spec.localDoor ? { KVORUM_ALLOW_UNAUTHENTICATED_LOOPBACK: 'true' } : {}),
     },
   };
 }

@@ -54,11 +54,11 @@ export interface ClusterSpec {
   imagePullSecrets: { name: string }[];
   storage: { size: string; className: string };
   resources: Json<V1ResourceRequirements>;
-  heartbeatMs: number;
-  suspicionMs: number;
+  heartbeatIntervalMs: number;
+  heartbeatTimeoutMs: number;
   replacementDelayMs: number;
-  copiesMax: number;
-  copyBytesPerSecondMax: number;
+  maxConcurrentTransfers: number;
+  maxTransferRate: number;
   paused: boolean;
   /** The code with which an administrator confirms data loss; '' if unset. */
   acceptLoss: string;
@@ -156,20 +156,24 @@ function parseSpec(spec: Fields, defaultImage: string | null, name: string): Clu
     })),
     storage: { size: quantityText(storage.size, '10Gi'), className: textOf(storage.className, '') },
     resources: fieldsOf(spec.resources),
-    heartbeatMs: numberOf(heartbeat.intervalMs, defaultLimits.heartbeatMs),
-    suspicionMs: numberOf(heartbeat.timeoutMs, defaultLimits.suspicionMs),
+    heartbeatIntervalMs: numberOf(heartbeat.intervalMs, defaultLimits.heartbeatIntervalMs),
+    heartbeatTimeoutMs: numberOf(heartbeat.timeoutMs, defaultLimits.heartbeatTimeoutMs),
     replacementDelayMs:
       numberOf(spec.replacementDelaySeconds, defaultLimits.replacementDelayMs / 1_000) * 1_000,
-    copiesMax: numberOf(rebalance.maxConcurrentCopies, defaultLimits.copiesMax),
-    copyBytesPerSecondMax: numberOf(rebalance.maxBytesPerSecond, defaultLimits.copyBytesPerSecondMax),
+    maxConcurrentTransfers: numberOf(rebalance.maxConcurrentCopies, defaultLimits.maxConcurrentTransfers),
+    maxTransferRate: numberOf(rebalance.maxBytesPerSecond, defaultLimits.maxTransferRate),
     paused: spec.paused === true,
     acceptLoss: textOf(spec.acceptLoss, ''),
     allowedHosts: stringsOf(spec.allowedHosts),
     allowedOrigins: stringsOf(spec.allowedOrigins),
-    auth: modeOf(clients.auth, authModes, 'enforce') ?? 'enforce',
+    auth:
+      modeOf(
+        clients.auth === 'open' ? 'disabled' : clients.auth === 'observe' ? 'permissive' : clients.auth,
+        authModes,
+        'enforce',
+      ) ?? 'enforce',
     tls: modeOf(clients.tls, tlsModes, 'required') ?? 'required',
-    // The spec uses `none` because YAML would parse `off` as false.
-    audit: modeOf(clients.audit === 'none' ? 'off' : clients.audit, auditLevels, 'all'),
+    audit: modeOf(clients.audit, auditLevels, 'all'),
     issuer: issuerOf(fieldsOf(clients.issuerRef)),
     certificateNames: stringsOf(clients.names),
     localDoor: (clients.localDoor ?? true) === true,
@@ -177,11 +181,11 @@ function parseSpec(spec: Fields, defaultImage: string | null, name: string): Clu
       target: parseBackupTarget(backup, name),
       secret: textOf(fieldsOf(backup.credentials).secretName, ''),
       log: {
-        everyMs: timeOf(fieldsOf(backup.log).every, backupSettings.backupLogEveryMs.defaultValue),
-        keepMs: timeOf(fieldsOf(backup.log).keep, backupSettings.backupLogKeepMs.defaultValue),
+        everyMs: timeOf(fieldsOf(backup.log).every, backupSettings.logArchiveIntervalMs.defaultValue),
+        keepMs: timeOf(fieldsOf(backup.log).keep, backupSettings.logArchiveRetentionMs.defaultValue),
       },
     },
-    reads: spec.reads === 'confirmed' ? 'confirmed' : 'lease',
+    reads: spec.reads === 'confirmed' ? 'quorum' : 'lease',
     restore: parseRestoreSource(spec.restore, backup.target, name),
     pod: {
       annotations: textsOf(pod.annotations),
@@ -235,8 +239,21 @@ export function entryOf({ spec: { auth, tls } }: KvorumCluster): ClientEntry {
 
 /** Returns `base` with the overrides from the spec. The controller and the workers both use these limits. */
 export function limitsOfCluster(spec: ClusterSpec, base: Limits): Limits {
-  const { heartbeatMs, suspicionMs, replacementDelayMs, copiesMax, copyBytesPerSecondMax } = spec;
-  return { ...base, heartbeatMs, suspicionMs, replacementDelayMs, copiesMax, copyBytesPerSecondMax };
+  const {
+    heartbeatIntervalMs,
+    heartbeatTimeoutMs,
+    replacementDelayMs,
+    maxConcurrentTransfers,
+    maxTransferRate,
+  } = spec;
+  return {
+    ...base,
+    heartbeatIntervalMs,
+    heartbeatTimeoutMs,
+    replacementDelayMs,
+    maxConcurrentTransfers,
+    maxTransferRate,
+  };
 }
 
 const partitionsMax = 4_096;

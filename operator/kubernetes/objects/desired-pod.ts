@@ -9,6 +9,7 @@ import type {
   V1PodTemplateSpec,
   V1VolumeMount,
 } from '@kubernetes/client-node';
+import { withDeprecatedVariables } from '../../../platform/configuration/deprecated-settings.js';
 import { workerNodeOptions } from '../../../platform/node-options.js';
 import type { Json } from '../api/api-objects.js';
 import type { ClusterSpec, KvorumCluster } from './cluster-spec.js';
@@ -180,9 +181,11 @@ function container(
 
 /** Returns the worker's environment. `variables` are the additional ones for writing and reading backups. */
 function environment(cluster: KvorumCluster, variables: Record<string, string>): Json<V1EnvVar>[] {
-  const { heartbeatMs, suspicionMs, copiesMax, copyBytesPerSecondMax, reads } = cluster.spec;
+  const { heartbeatIntervalMs, heartbeatTimeoutMs, maxConcurrentTransfers, maxTransferRate, reads } =
+    cluster.spec;
   const { allowedHosts, allowedOrigins } = cluster.spec;
   const values: Record<string, string> = {
+    ...(cluster.home === '' ? {} : { KVORUM_DEPLOYMENT_ID: cluster.home }),
     KVORUM_CLUSTER_ID: clusterIdOf(cluster),
     KVORUM_DATA_DIR: dataDir,
     KVORUM_HOST: '::',
@@ -191,14 +194,14 @@ function environment(cluster: KvorumCluster, variables: Record<string, string>):
     KVORUM_OPS_PORT: String(opsPort),
     ...clusterKeyParts(cluster.name).variables,
     // The access policy, including the authentication mode, is delivered at runtime and needs no restart.
-    KVORUM_WAIT_FOR_ACCESS: 'true',
-    KVORUM_LINGER: `${lingerSeconds}s`,
+    KVORUM_WAIT_FOR_ACCESS_POLICY: 'true',
+    KVORUM_SHUTDOWN_DELAY: `${lingerSeconds}s`,
     KVORUM_LOG_FORMAT: 'json',
-    KVORUM_HEARTBEAT: `${heartbeatMs}ms`,
-    KVORUM_SUSPICION: `${suspicionMs}ms`,
-    KVORUM_COPIES_MAX: String(copiesMax),
-    KVORUM_COPY_BYTES_PER_SECOND_MAX: String(copyBytesPerSecondMax),
-    ...(reads === 'lease' ? {} : { KVORUM_READS: reads }),
+    KVORUM_HEARTBEAT_INTERVAL: `${heartbeatIntervalMs}ms`,
+    KVORUM_HEARTBEAT_TIMEOUT: `${heartbeatTimeoutMs}ms`,
+    KVORUM_MAX_CONCURRENT_TRANSFERS: String(maxConcurrentTransfers),
+    KVORUM_MAX_TRANSFER_RATE: String(maxTransferRate),
+    ...(reads === 'lease' ? {} : { KVORUM_READ_MODE: reads }),
     ...(allowedHosts.length === 0 ? {} : { KVORUM_ALLOWED_HOSTS: allowedHosts.join() }),
     ...(allowedOrigins.length === 0 ? {} : { KVORUM_ALLOWED_ORIGINS: allowedOrigins.join() }),
     ...variables,
@@ -206,7 +209,6 @@ function environment(cluster: KvorumCluster, variables: Record<string, string>):
   };
   return [
     { name: 'KVORUM_ID', valueFrom: { fieldRef: { fieldPath: 'metadata.name' } } },
-    ...(cluster.home === '' ? [] : [{ name: 'KVORUM_HOME', value: cluster.home }]),
-    ...Object.entries(values).map(([name, value]) => ({ name, value })),
+    ...Object.entries(withDeprecatedVariables(values)).map(([name, value]) => ({ name, value })),
   ];
 }

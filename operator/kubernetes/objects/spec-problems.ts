@@ -3,7 +3,6 @@
  * CRD, which can be newer than this operator or edited by hand. A default must never replace such a value.
  */
 import { auditLevels } from '../../../platform/access/audit-level.js';
-import { authModes } from '../../../platform/access/auth-mode.js';
 import { tlsModes } from '../../../platform/configuration/tls-settings.js';
 import { fieldsOf, isFields } from './untrusted-fields.js';
 import type { Fields } from './untrusted-fields.js';
@@ -33,9 +32,9 @@ const duration: Rule = {
 
 const rules: Record<string, Rule> = {
   clients: object,
-  'clients.auth': oneOf(authModes),
+  'clients.auth': oneOf(['open', 'observe', 'enforce']),
   'clients.tls': oneOf(tlsModes),
-  'clients.audit': oneOf(auditLevels.map((level) => (level === 'off' ? 'none' : level))),
+  'clients.audit': oneOf(auditLevels),
   'clients.localDoor': oneOf([true, false]),
   'clients.names': strings,
   'clients.issuerRef': {

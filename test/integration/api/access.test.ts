@@ -13,7 +13,7 @@ import { RunningApi } from './running-api.js';
 
 const [shop, reader, stranger] = [newToken(), newToken(), newToken()];
 const bearer = (token: string) => ({ Authorization: `Bearer ${token}` });
-const audit = { level: 'off', tell: () => undefined } as const;
+const audit = { level: 'none', tell: () => undefined } as const;
 const keys = new ClusterKeys();
 keys.replace('a1'.repeat(32), 'the test');
 const grants: Grant[] = [

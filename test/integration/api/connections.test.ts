@@ -223,10 +223,10 @@ describe('slow clients', () => {
 
   it('receive the whole last response, whichever side closes the connection', async () => {
     // Larger than the kernel's socket buffers.
-    const valueBytesMax = 16 * 1024 * 1024;
+    const maxValueBytes = 16 * 1024 * 1024;
     await api.stop();
-    api = await new RunningApi({ valueBytesMax }, { bounds: { lingerMs: 100 } }).start();
-    const value = 'v'.repeat(valueBytesMax);
+    api = await new RunningApi({ maxValueBytes }, { bounds: { lingerMs: 100 } }).start();
+    const value = 'v'.repeat(maxValueBytes);
     await api.put('bigger', value);
     const paused = [];
     for (const fields of [last, '']) {
@@ -249,10 +249,10 @@ describe('slow clients', () => {
   });
 
   it('cause 429 for large values while unsent responses fill the buffer limit', async () => {
-    const valueBytesMax = 16 * 1024 * 1024;
+    const maxValueBytes = 16 * 1024 * 1024;
     await api.stop();
-    api = await new RunningApi({ valueBytesMax }, { bounds: { waitingBytesMax: 3 * valueBytesMax } }).start();
-    await api.put('bigger', 'v'.repeat(valueBytesMax));
+    api = await new RunningApi({ maxValueBytes }, { bounds: { waitingBytesMax: 3 * maxValueBytes } }).start();
+    await api.put('bigger', 'v'.repeat(maxValueBytes));
     await api.put('small', 'v');
     const stuck = Array.from({ length: 5 }, () => api.connect());
     for (const connection of stuck) {

@@ -6,7 +6,7 @@ import { setThresholds } from '../../../core/thresholds.js';
 import { checkReply, problemIn } from './contract.js';
 import { RunningApi } from './running-api.js';
 
-const api = new RunningApi({ valueBytesMax: 1_000 });
+const api = new RunningApi({ maxValueBytes: 1_000 });
 const client = (fetch?: Fetch) => connect(api.url(''), { fetch });
 beforeAll(() => api.start());
 afterAll(() => api.stop());

@@ -24,7 +24,7 @@ beforeEach(async () => {
   wall = Date.now();
   maker = await TokenMaker.create();
   rules = { mode: 'enforce', grants: [teams], issuers: [maker.known] };
-  const audit = { level: 'off', tell: () => undefined } as const;
+  const audit = { level: 'none', tell: () => undefined } as const;
   gate = new AccessGate({ isOwn: () => false, audit, help: 'Mount a token.', wall: () => wall });
   gate.adopt(rules);
   api = await new RunningApi({}, { gate }).start();
@@ -123,9 +123,9 @@ it("closes a watch when its token's signing key is removed, and when the token e
 });
 
 it('closes existing unauthenticated watches when enforcement is enabled', async () => {
-  gate.adopt({ mode: 'open', grants: [], issuers: [] });
+  gate.adopt({ mode: 'disabled', grants: [], issuers: [] });
   const response = await watching('nobody');
-  gate.adopt({ ...rules, mode: 'observe' });
+  gate.adopt({ ...rules, mode: 'permissive' });
   expect(api.store.watches[0]?.isStopped).toBe(false);
   gate.adopt(rules);
   await response.text();

@@ -218,7 +218,7 @@ describe('the loopback bypass', () => {
   });
 
   it('does not apply to cross-origin requests, even from allowed origins', async () => {
-    const audit = { level: 'off', tell: () => undefined } as const;
+    const audit = { level: 'none', tell: () => undefined } as const;
     const gate = new AccessGate({ isOwn: () => false, audit });
     gate.adopt({ mode: 'enforce', grants: [], issuers: [] });
     const door = new LocalDoor(true);

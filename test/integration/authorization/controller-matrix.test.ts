@@ -60,7 +60,7 @@ function controllerWith(options: { backups?: BackupRoutesOptions }): Server {
   } as unknown as StatusSource;
   const { viewers } = new LivePage({
     streamId: 'stream',
-    source: { controller: 'c', suspicionMs: 1_500, controllerView: () => null, active: () => 'c' },
+    source: { controller: 'c', heartbeatTimeoutMs: 1_500, controllerView: () => null, active: () => 'c' },
     askWorker: () => Promise.reject(new Error('there are no workers')),
     timers: new SystemTimers(),
   });

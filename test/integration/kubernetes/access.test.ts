@@ -76,7 +76,7 @@ it('ignores KvorumAccess objects when authentication is disabled', async () => {
   const cluster = await created('open');
   allow(cluster, 'carts');
   await cluster.time.run(spreadMs);
-  expect(enforced(cluster)).toMatchObject({ mode: 'open', grants: [], issuers: [] });
+  expect(enforced(cluster)).toMatchObject({ mode: 'disabled', grants: [], issuers: [] });
   expect(told(cluster, 'carts')).toMatchObject({ ready: 'True', reason: 'AuthDisabled' });
 });
 
@@ -138,14 +138,18 @@ it('changes the authentication mode and the audit level without restarting worke
   const cluster = await created('observe');
   const pods = () => cluster.pods().map(({ metadata }) => metadata.uid);
   const before = pods();
-  for (const auth of ['enforce', 'observe', 'open', 'enforce']) {
+  for (const [auth, mode] of Object.entries({
+    enforce: 'enforce',
+    open: 'disabled',
+    observe: 'permissive',
+  })) {
     cluster.patchSpec({ clients: { auth } });
     await cluster.time.run(spreadMs);
-    expect(enforced(cluster).mode).toBe(auth);
+    expect(enforced(cluster).mode).toBe(mode);
   }
   cluster.patchSpec({ clients: { audit: 'none' } });
   await cluster.time.run(spreadMs);
-  expect(enforced(cluster).audit).toBe('off');
+  expect(enforced(cluster).audit).toBe('none');
   expect(pods()).toEqual(before);
 });
 

@@ -122,7 +122,7 @@ describe.each(Object.keys(permissions) as Permission[])('an operator that %s CRD
     expect(conditionOf(cluster, 'Degraded')?.reason).toBe(isWritten ? 'FieldsPruned' : 'Healthy');
     if (!isWritten) expect(clusterObject(cluster).spec).toMatchObject({ clients, backup });
     cluster.patchSpec({ clients: { ...clients, auth: 'observe' }, backup });
-    await until(cluster, () => policyOf(cluster)?.mode === 'observe');
+    await until(cluster, () => policyOf(cluster)?.mode === 'permissive');
     await until(cluster, () => cluster.condition('Degraded') === 'False');
   });
 });

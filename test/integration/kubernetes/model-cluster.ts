@@ -25,7 +25,7 @@ import { EventQueue } from './virtual-time.js';
 
 export const namespace = 'default';
 export const definitions = readDefinitions();
-const heartbeatMs = 500;
+const heartbeatIntervalMs = 500;
 const startOfTime = Date.parse('2026-01-01T00:00:00Z');
 
 export interface OperatorProcess {
@@ -302,7 +302,7 @@ export class ModelCluster implements WorkerDependencies {
   }
 
   private beat(worker: FakeWorker): void {
-    this.after(heartbeatMs, () => {
+    this.after(heartbeatIntervalMs, () => {
       worker.beat();
       this.beat(worker);
     });

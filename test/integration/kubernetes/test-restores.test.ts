@@ -102,8 +102,10 @@ describe('a test restore', () => {
     const [job] = api.all(jobs) as unknown as Job[];
     const pod = job?.spec?.template?.spec;
     // No backup is named, so the Job selects the latest point and replays the log.
-    expect(pod?.containers?.[0]?.args?.slice(0, 5)).toEqual([
-      ...['--from', 's3://acme?region=eu', '--store', 'default/kv', '--scratch'],
+    expect(pod?.containers?.[0]?.args?.slice(0, 3)).toEqual(['--from', 's3://acme?region=eu', '--scratch']);
+    expect(pod?.containers?.[0]?.env?.slice(0, 2)).toEqual([
+      { name: 'KVORUM_SOURCE_CLUSTER', value: 'default/kv' },
+      { name: 'KVORUM_STORE', value: 'default/kv' },
     ]);
     // Space for one replica of all data: 40 GiB of volumes at a replication factor of 2.
     const volume = pod?.volumes?.find(({ name }) => name === 'scratch');

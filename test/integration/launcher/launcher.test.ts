@@ -179,11 +179,11 @@ describe('every entry point', () => {
       const help = run(program, ['--help']);
       expect(help.status).toBe(0);
       expect(help.stdout).toContain('--replacement-delay <TIME>');
-      const wrong = run(program, ['--heartbeat', '2s'], { KVORUM_LEASE: 'long' });
+      const wrong = run(program, ['--heartbeat-interval', '2s'], { KVORUM_READ_LEASE_DURATION: 'long' });
       expect(wrong.status).toBe(2);
-      expect(wrong.stderr).toContain(`KVORUM_LEASE must be a time`);
-      expect(run(program, ['--heartbeat', '2s', '--data-dir', folder]).stderr).toContain(
-        'suspicionMs must be at least twice heartbeatMs',
+      expect(wrong.stderr).toContain(`KVORUM_READ_LEASE_DURATION must be a time`);
+      expect(run(program, ['--heartbeat-interval', '2s', '--data-dir', folder]).stderr).toContain(
+        'heartbeatTimeoutMs must be at least twice heartbeatIntervalMs',
       );
       expect(run(program, ['--nonsense']).stderr).toContain(`unknown option '--nonsense'`);
     }

@@ -46,7 +46,7 @@ describe('controller connections', () => {
       },
       keys: testKeys,
       settings: streamSettings(
-        { peerQueueBytesMax: 1_000_000, peerSilentMs: 1_500 },
+        { maxPeerQueueBytes: 1_000_000, peerIdleTimeoutMs: 1_500 },
         new SystemClock(),
         new EndOfTick(),
       ),

@@ -96,7 +96,7 @@ beforeEach(async () => {
   );
   const source = {
     controller: 'controller-1',
-    suspicionMs: 1_500,
+    heartbeatTimeoutMs: 1_500,
     controllerView: () => null,
     active: () => 'controller-1',
     events: () => log.all(),

@@ -98,8 +98,8 @@ export async function startWorker(id: string, settings: WorkerSettings = {}) {
     keys: settings.keys ?? testKeys,
     settings: streamSettings(
       {
-        peerQueueBytesMax: settings.queueBytesMax ?? defaultLimits.peerQueueBytesMax,
-        peerSilentMs: settings.silentMs ?? 1_500,
+        maxPeerQueueBytes: settings.queueBytesMax ?? defaultLimits.maxPeerQueueBytes,
+        peerIdleTimeoutMs: settings.silentMs ?? 1_500,
       },
       new SystemClock(),
       new EndOfTick(),

@@ -94,6 +94,16 @@ describe('the serialized access policy', () => {
     });
   });
 
+  it.each([
+    ['disabled', 'open'],
+    ['permissive', 'observe'],
+    ['enforce', 'enforce'],
+  ] as const)('serializes the mode %s as %s, which release 0.2.0 reads', (mode, stored) => {
+    const text = formatRules({ mode, audit: 'none', grants: [], issuers: [] });
+    expect(JSON.parse(text)).toMatchObject({ mode: stored, audit: 'off' });
+    expect(readRules(text).rules).toMatchObject({ mode, audit: 'none' });
+  });
+
   it('from a newer release grants nothing for fields that are not understood', () => {
     const grant = { name: 'later', spec: { subjects: [{ face: 'kind' }], rules: [{ verbs: ['view'] }] } };
     const { rules: read, leftOut } = readRules(JSON.stringify({ mode: 'later', grants: [grant] }));

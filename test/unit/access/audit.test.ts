@@ -57,7 +57,7 @@ describe('the audit log', () => {
   });
 
   it.each([
-    ['off', 0, 0],
+    ['none', 0, 0],
     ['denied', 0, 2],
     ['writes', 1, 2],
     ['all', 2, 2],
@@ -90,7 +90,7 @@ describe('the audit log', () => {
   });
 
   it('records requests that would be denied in observe mode', () => {
-    const { gate, ask, read } = audited('denied', 'observe');
+    const { gate, ask, read } = audited('denied', 'permissive');
     ask({ type: 'deleteRange', range });
     ask(put, { ...visit, authorization: null });
     ask(put);

@@ -19,11 +19,11 @@ afterEach(() => rmSync(folder, { recursive: true }));
 const logger = createLogger({ level: 'info', format: 'json', fields: {}, write: () => undefined });
 
 function started(
-  waitForAccess: boolean,
+  waitForAccessPolicy: boolean,
   kept = new AccessStore(folder, logger),
   rejected = new RejectedConfiguration(),
 ) {
-  const settings = { access: '', audit: 'off', waitForAccess } as const;
+  const settings = { accessPolicyFile: '', auditLevel: 'none', waitForAccessPolicy } as const;
   const around = { metrics: new Metrics(), logger, rejected, worker: { ring: () => null } };
   return gateOf(settings, { keys: null, kept, tls: { mode: 'none' }, ...around });
 }

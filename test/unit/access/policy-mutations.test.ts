@@ -25,7 +25,7 @@ const rules = [{ keys: ['a/*'], verbs: ['read'] }];
 const tokenSubject = { tokenSha256: hashOfToken(token) };
 const subjects = [tokenSubject, { serviceAccount: { namespace: 'shop', name: '*' } }, { oidc }];
 const entry = { auth: 'enforce', tls: 'required' } as const;
-const audit = { level: 'off', tell: () => undefined } as const;
+const audit = { level: 'none', tell: () => undefined } as const;
 const gate = new AccessGate({ isOwn: () => false, audit });
 let maker: TokenMaker;
 let signed: string;

@@ -5,7 +5,7 @@ import { splitTarget } from '../../../node/api/key-path.js';
 import { parseCall } from '../../../node/api/kv-call.js';
 
 it('reads and deletes keys that exceed the current length limit, but does not write them', () => {
-  const limits = { ...defaultLimits, keyBytesMax: 100 };
+  const limits = { ...defaultLimits, maxKeyBytes: 100 };
   const call = (method: string) => {
     const lines = [`${method} /v1/kv/${'k'.repeat(900)} HTTP/1.1`, 'Host: x', 'Content-Length: 0'];
     const { head } = parseHead(lines.join('\r\n'), 64);
@@ -16,12 +16,12 @@ it('reads and deletes keys that exceed the current length limit, but does not wr
 });
 
 it('renews and releases stored keys that exceed the limit, but does not increment them', () => {
-  const limits = { ...defaultLimits, keyBytesMax: 100 };
+  const limits = { ...defaultLimits, maxKeyBytes: 100 };
   const post = (query: string) => {
     const lines = [`POST /v1/kv/${'k'.repeat(200)}?${query} HTTP/1.1`, 'Host: x', 'If-Match: "1-1"'];
     const { head } = parseHead(lines.join('\r\n'), 64);
     return parseCall(head, splitTarget(head.target), limits);
   };
   for (const query of ['renew=30', 'release']) expect(() => post(query)).not.toThrow();
-  expect(() => post('increment=1')).toThrow('--key-bytes-max');
+  expect(() => post('increment=1')).toThrow('--max-key-bytes');
 });

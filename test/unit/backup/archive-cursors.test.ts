@@ -6,7 +6,7 @@ import { CommittedFeed } from '../../../node/backup/committed-feed.js';
 import { entry, ScriptedWorker } from '../replication/harness.js';
 
 const lastSeq = 10;
-const oversizedBytes = defaultLimits.logBytesPerPartitionMax + 1;
+const oversizedBytes = defaultLimits.maxLogBytesPerPartition + 1;
 
 /** Returns the position up to which a checkpoint compacts an oversized log. */
 function compactedSeq(
@@ -24,7 +24,7 @@ function compactedSeq(
   });
   for (let tick = 0; tick < 2; tick += 1) {
     worker.settle();
-    worker.pass(defaultLimits.tickMs);
+    worker.pass(defaultLimits.tickIntervalMs);
   }
   for (const done of worker.checkpoints.splice(0)) done([{ partition: 0, seq: lastSeq }]);
   return worker.replica.log.durable.baseSeq;

@@ -99,10 +99,10 @@ it('stops when the controller disconnects', async () => {
 
 it.each([
   [
-    '--value-bytes-max',
-    { key: 'users/'.padEnd(1_000, 'k'), value: 'v'.repeat(defaultLimits.valueBytesMax + 1) },
+    '--max-value-bytes',
+    { key: 'users/'.padEnd(1_000, 'k'), value: 'v'.repeat(defaultLimits.maxValueBytes + 1) },
   ],
-  ['--key-bytes-max', { key: 'users/'.padEnd(defaultLimits.keyBytesMax + 1, 'k'), value: '1' }],
+  ['--max-key-bytes', { key: 'users/'.padEnd(defaultLimits.maxKeyBytes + 1, 'k'), value: '1' }],
 ])('fails at a row that exceeds %s, and names the setting and the key', async (setting, row) => {
   const { over } = start([
     { rows: [{ key: 'a', value: '1' }], done: 4, ended: 0 },

@@ -53,7 +53,7 @@ const cases: [string, (scene: Scene) => void, string][] = [
     (s) => {
       s.dead('a', 0);
       s.hears('b', 'a');
-      s.facts('b').peersAt -= defaultLimits.suspicionMs + 1;
+      s.facts('b').peersAt -= defaultLimits.heartbeatTimeoutMs + 1;
     },
     'its primary a is lost',
   ],

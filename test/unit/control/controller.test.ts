@@ -299,7 +299,7 @@ describe('desired worker state and worker health', () => {
       copies = Math.max(copies, learning?.length ?? 0);
       cluster.writeAll();
     }
-    expect(copies).toBe(cluster.limits.copiesMax);
+    expect(copies).toBe(cluster.limits.maxConcurrentTransfers);
     expectFull(cluster);
     expect(holders(cluster, 'w9')).toBeGreaterThan(7);
     expect(primaries(cluster, 'w9')).toBeGreaterThan(1);

@@ -6,7 +6,7 @@ import { WorkerDirectory } from '../../../core/control/workers/worker-directory.
 import type { WorkerFacts } from '../../../core/control/workers/worker-directory.js';
 import { defaultLimits } from '../../../core/limits.js';
 
-const { suspicionMs, tickMs } = defaultLimits;
+const { heartbeatTimeoutMs, tickIntervalMs } = defaultLimits;
 
 class Watched {
   now = 0;
@@ -31,7 +31,7 @@ class Watched {
 
   /** Advances time by `ms` with every probe timing out. Only the workers in `heard` send heartbeats. */
   silence(ms: number, ...heard: string[]): void {
-    for (const end = this.now + ms; this.now < end; this.now += tickMs) {
+    for (const end = this.now + ms; this.now < end; this.now += tickIntervalMs) {
       this.hear(...heard);
       this.detector.tick(this.now);
       for (const effect of this.effects.splice(0)) {
@@ -44,14 +44,14 @@ class Watched {
 function watched(...ids: string[]): Watched {
   const scene = new Watched();
   scene.hear(...ids);
-  scene.silence(tickMs, ...ids);
+  scene.silence(tickIntervalMs, ...ids);
   return scene;
 }
 
 describe('missed heartbeats', () => {
   it('from a single worker get no grace period', () => {
     const scene = watched('a', 'b');
-    scene.silence(2 * suspicionMs, 'b');
+    scene.silence(2 * heartbeatTimeoutMs, 'b');
     expect(scene.facts('a')).toMatchObject({
       liveness: 'dead',
       lostBy: 'silence',
@@ -61,7 +61,7 @@ describe('missed heartbeats', () => {
 
   it('from all workers get a grace period that ends shortly after the first one responds', () => {
     const scene = watched('a', 'b', 'c');
-    scene.silence(2 * suspicionMs);
+    scene.silence(2 * heartbeatTimeoutMs);
     for (const id of ['a', 'b', 'c']) {
       expect(scene.facts(id)).toMatchObject({ liveness: 'dead', awaitedUntil: Infinity });
     }
@@ -77,9 +77,9 @@ describe('missed heartbeats', () => {
 
   it('from a single worker get no grace period after a total outage has ended', () => {
     const scene = watched('a', 'b');
-    scene.silence(2 * suspicionMs);
+    scene.silence(2 * heartbeatTimeoutMs);
     scene.hear('a', 'b');
-    scene.silence(2 * suspicionMs, 'b');
+    scene.silence(2 * heartbeatTimeoutMs, 'b');
     expect(scene.facts('a')).toMatchObject({ liveness: 'dead', awaitedUntil: -Infinity });
   });
 });

@@ -89,7 +89,7 @@ export class FakeCluster {
       { id, host: 'h', peerPort: port, clientPort: port + 1_000, zone, ready: null, wish: 'stay' },
     ];
     this.tellExpected();
-    this.every(this.limits.heartbeatMs, () => worker.beat());
+    this.every(this.limits.heartbeatIntervalMs, () => worker.beat());
     return worker;
   }
 
@@ -189,7 +189,7 @@ export class FakeCluster {
     this.controllers.set(name, controller);
     controller.workersExpected(this.expected);
     controller.start();
-    this.every(this.limits.tickMs, () => {
+    this.every(this.limits.tickIntervalMs, () => {
       if (this.controllers.get(name) === controller) controller.tick();
     });
     this.reconnect(name);

@@ -58,7 +58,7 @@ describe('ring updates', () => {
 
   it('converge when every response arrives after the timeout', () => {
     const cluster = settledCluster(small);
-    cluster.swapAnswerMs = 3 * cluster.limits.casMs;
+    cluster.swapAnswerMs = 3 * cluster.limits.ringUpdateTimeoutMs;
     cluster.worker('w1').kill();
     cluster.runUntil(() => primaries(cluster, 'w1') === 0, 20_000);
     expect(primaries(cluster, 'w1')).toBe(0);
@@ -71,7 +71,7 @@ describe('ring updates', () => {
   it('converge when every second response arrives after the timeout', () => {
     const cluster = settledCluster(small);
     cluster.swapFate = (count) => {
-      cluster.swapAnswerMs = count % 2 === 0 ? 5 : 2 * cluster.limits.casMs;
+      cluster.swapAnswerMs = count % 2 === 0 ? 5 : 2 * cluster.limits.ringUpdateTimeoutMs;
       return 'normal';
     };
     cluster.worker('w1').kill();

@@ -236,7 +236,9 @@ describe('replacement', () => {
 
   it('adds no learner beyond the concurrent transfer limit', () => {
     const scene = new Scene((s) => s.wiped('c'));
-    expect(planReplacements(scene.view(), () => false, defaultLimits.copiesMax).changes).toEqual([]);
+    expect(planReplacements(scene.view(), () => false, defaultLimits.maxConcurrentTransfers).changes).toEqual(
+      [],
+    );
   });
 });
 

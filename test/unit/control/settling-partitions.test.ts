@@ -8,7 +8,7 @@ it('gives a primary a few heartbeats after each change to report that it is serv
   const scene = new Scene((begun) => begun.facts('a').replicas.set(0, report(false)));
   const view = scene.view();
   const { now } = view;
-  const laterMs = 10 * defaultLimits.heartbeatMs;
+  const laterMs = 10 * defaultLimits.heartbeatIntervalMs;
   settling.look({ ...view, isBusy: () => true });
   settling.look({ ...view, now: now + laterMs });
   expect(settling.isAboutToServe(0, now + laterMs)).toBe(true);

@@ -175,8 +175,8 @@ export class JoinedWorkers {
   }
 
   pass(ms: number): void {
-    for (let passed = 0; passed < ms; passed += this.limits.tickMs) {
-      this.now += this.limits.tickMs;
+    for (let passed = 0; passed < ms; passed += this.limits.tickIntervalMs) {
+      this.now += this.limits.tickIntervalMs;
       this.a.coordinator.tick();
       this.b.coordinator.tick();
     }

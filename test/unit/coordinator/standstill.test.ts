@@ -14,12 +14,12 @@ it('rejects writes but serves reads right after a long pause, before and after t
   const written: WriteOutcome[] = [];
   const write = () => coordinator.write(put(), (outcome) => written.push(outcome));
   workers.pass(1_000);
-  workers.now += workers.limits.idempotencyLeastMs / 6 - 1_000;
+  workers.now += workers.limits.idempotencyMinTtlMs / 6 - 1_000;
   write();
   expect(replicas.writes.splice(0).length).toBe(1);
   workers.pass(100);
 
-  workers.now += workers.limits.idempotencyLeastMs;
+  workers.now += workers.limits.idempotencyMinTtlMs;
   write();
   coordinator.tick();
   write();

@@ -151,20 +151,30 @@ describe('the generated objects of a cluster', () => {
     const readFile = () => '';
     const read = readConfiguration(program, workerSettings, { commandArguments: [], environment, readFile });
     if (read.type !== 'values') throw new Error(JSON.stringify(read));
-    expect(read.warnings).toEqual([]);
+    expect([...read.warnings, ...read.deprecations]).toEqual([]);
+    // A worker of release 0.2.0 reads only these names.
+    expect(environment).toMatchObject({
+      KVORUM_WAIT_FOR_ACCESS: 'true',
+      KVORUM_LOCAL_DOOR: 'true',
+      KVORUM_READS: 'confirmed',
+      KVORUM_HEARTBEAT: '300ms',
+      KVORUM_SUSPICION: '1200ms',
+      KVORUM_COPIES_MAX: '5',
+      KVORUM_LINGER: '5s',
+    });
     expect(read.values).toMatchObject({
       id: 'kv-worker-0',
       clusterId: 'default/kv',
       port: 8_080,
       peerPort: 7_400,
-      heartbeatMs: 300,
-      suspicionMs: 1_200,
-      copiesMax: 5,
-      lingerMs: 5_000,
-      reads: 'confirmed',
+      heartbeatIntervalMs: 300,
+      heartbeatTimeoutMs: 1_200,
+      maxConcurrentTransfers: 5,
+      shutdownDelayMs: 5_000,
+      readMode: 'quorum',
       allowedHosts: ['kv.example'],
       allowedOrigins,
-      waitForAccess: true,
+      waitForAccessPolicy: true,
     });
   });
 
@@ -205,7 +215,7 @@ describe('the KvorumCluster spec', () => {
     [{ workers: 2, replicationFactor: 3 }, /at least replicationFactor/],
     [{ partitions: 100 }, /power of two/],
     [{ storage: { size: 'large' } }, /is no size/],
-    [{ heartbeat: { intervalMs: 2_000 } }, /suspicionMs/],
+    [{ heartbeat: { intervalMs: 2_000 } }, /heartbeatTimeoutMs/],
     [{ replacementDelaySeconds: 1 }, /replacementDelayMs/],
   ])('reports a validation error for %j', (spec, problem) => {
     expect(clusterOf(spec).problems.join('\n')).toMatch(problem);

@@ -43,14 +43,14 @@ function problemsOf(...input: Parameters<typeof read>): string[] {
 
 describe('readConfiguration', () => {
   it('prefers flags, then environment variables, then the config file, then defaults', () => {
-    const files = { 'a.yaml': 'port: 1\nformat: pretty\nheartbeat: 300ms\nlease: 900\n' };
-    const environment = { KVORUM_PORT: '2', KVORUM_HEARTBEAT: '350ms', KVORUM_CONFIG: 'a.yaml' };
+    const files = { 'a.yaml': 'port: 1\nformat: pretty\nheartbeatInterval: 300ms\nreadLeaseDuration: 900\n' };
+    const environment = { KVORUM_PORT: '2', KVORUM_HEARTBEAT_INTERVAL: '350ms', KVORUM_CONFIG: 'a.yaml' };
     const values = valuesOf(['--port', '3'], environment, files);
     expect(values.port).toBe(3);
-    expect(values.heartbeatMs).toBe(350);
+    expect(values.heartbeatIntervalMs).toBe(350);
     expect(values.format).toBe('pretty');
-    expect(values.leaseMs).toBe(900);
-    expect(values.suspicionMs).toBe(defaultLimits.suspicionMs);
+    expect(values.readLeaseDurationMs).toBe(900);
+    expect(values.heartbeatTimeoutMs).toBe(defaultLimits.heartbeatTimeoutMs);
     const other = valuesOf(['--config', 'b.json'], environment, { ...files, 'b.json': '{"zone":"z1"}' });
     expect(other.zone).toBe('z1');
     expect(other.format).toBe('json');
@@ -62,36 +62,38 @@ describe('readConfiguration', () => {
       expect(valuesOf([name, '7s']).replacementDelayMs).toBe(7_000);
     }
     expect(valuesOf([], { KVORUM_REPLACEMENT_DELAY_MS: '9000' }).replacementDelayMs).toBe(9_000);
-    expect(valuesOf(['--value-bytes-max', '2MiB']).valueBytesMax).toBe(2 * 1024 * 1024);
+    expect(valuesOf(['--max-value-bytes', '2MiB']).maxValueBytes).toBe(2 * 1024 * 1024);
     expect(valuesOf(['--config', 'c'], {}, { c: 'replacementDelayMs: 8000' }).replacementDelayMs).toBe(8_000);
   });
 
   it('keeps buffer limits large enough for values written under a higher size limit', () => {
-    const lowered = ['--peer-queue-bytes-max', '200KiB', '--value-bytes-max', '64KiB'];
+    const lowered = ['--max-peer-queue-bytes', '200KiB', '--max-value-bytes', '64KiB'];
     expect(limitsOf(valuesOf(lowered))).toMatchObject({
-      limits: { peerQueueBytesMax: 32 * 1024 * 1024, valueBytesMax: 64 * 1024 },
+      limits: { maxPeerQueueBytes: 32 * 1024 * 1024, maxValueBytes: 64 * 1024 },
       problems: [],
     });
-    expect(limitsOf(valuesOf(['--apply-lag-bytes-max', '1MiB'])).limits.applyLagBytesMax).toBe(
+    expect(limitsOf(valuesOf(['--max-apply-lag-bytes', '1MiB'])).limits.maxApplyLagBytes).toBe(
       32 * 1024 * 1024,
     );
   });
 
   it('rejects limits that are dangerously low', () => {
-    expect(problemsOf(['--probe', '1ms', '--hold', '0', '--disk-reserve-bytes', '1KiB'])).toEqual([
-      `--probe must be at least 50ms, not '1ms'`,
-      `--hold must be at least 100ms, not '0'`,
+    expect(
+      problemsOf(['--probe-timeout', '1ms', '--write-pause-timeout', '0', '--disk-reserve-bytes', '1KiB']),
+    ).toEqual([
+      `--probe-timeout must be at least 50ms, not '1ms'`,
+      `--write-pause-timeout must be at least 100ms, not '0'`,
       `--disk-reserve-bytes must be at least 16MiB, not '1KiB'`,
     ]);
     const togetherWrong = [
-      ['--lease', '30s', '--fence', '40s', '--request-deadline', '50s'],
-      ['--tick', '1s'],
-      ['--idempotency-least', '1s'],
+      ['--read-lease-duration', '30s', '--fence-timeout', '40s', '--request-deadline', '50s'],
+      ['--tick-interval', '1s'],
+      ['--idempotency-min-ttl', '1s'],
       ['--request-deadline', '2m'],
     ].map((given) => limitsOf(valuesOf(given)).problems);
     expect(togetherWrong).toEqual([
-      [expect.stringContaining('leaseMarginMs must be at least a hundredth of leaseMs')],
-      ['tickMs must be at most leaseRenewalMs'],
+      [expect.stringContaining('readLeaseMarginMs must be at least a hundredth of readLeaseDurationMs')],
+      ['tickIntervalMs must be at most readLeaseRenewIntervalMs'],
       [expect.stringContaining('must be at least requestDeadlineMs')],
       [expect.stringContaining('must be at least requestDeadlineMs')],
     ]);
@@ -106,9 +108,9 @@ describe('readConfiguration', () => {
   });
 
   it('reports limits that are inconsistent with each other', () => {
-    const { problems } = limitsOf(valuesOf(['--heartbeat', '2s', '--lease', '100ms']));
-    expect(problems).toContain('suspicionMs must be at least twice heartbeatMs');
-    expect(problems).toContain('leaseRenewalMs must be at most half of leaseMs');
+    const { problems } = limitsOf(valuesOf(['--heartbeat-interval', '2s', '--read-lease-duration', '100ms']));
+    expect(problems).toContain('heartbeatTimeoutMs must be at least twice heartbeatIntervalMs');
+    expect(problems).toContain('readLeaseRenewIntervalMs must be at most half of readLeaseDurationMs');
   });
 
   it('parses boolean flags and lists', () => {
@@ -123,14 +125,14 @@ describe('readConfiguration', () => {
   });
 
   it('reports all errors together, with their sources', () => {
-    const files = { 'a.yaml': 'port: many\nnonsense: 1\nzone: {a: 1}\nlease: 1\nleaseMs: 2\n' };
-    const environment = { KVORUM_FORMAT: 'xml', KVORUM_HEARTBEAT: 'soon' };
-    expect(problemsOf(['--config', 'a.yaml', '--probes-max', '1.5'], environment, files)).toEqual([
+    const files = { 'a.yaml': 'port: many\nnonsense: 1\nzone: {a: 1}\napplyDelay: 1\napplyDelayMs: 2\n' };
+    const environment = { KVORUM_FORMAT: 'xml', KVORUM_HEARTBEAT_INTERVAL: 'soon' };
+    expect(problemsOf(['--config', 'a.yaml', '--max-failed-probes', '1.5'], environment, files)).toEqual([
       'a.yaml: nonsense is not a setting of this program',
       'a.yaml: zone must be a plain value or a list of them',
-      'a.yaml: leaseMs stands there twice',
-      `KVORUM_HEARTBEAT must be a time such as 500ms, 10s, 2m or a number of ms, not 'soon'`,
-      `--probes-max must be a whole number, not '1.5'`,
+      'a.yaml: applyDelay and a.yaml: applyDelayMs are the same setting; specify only one',
+      `KVORUM_HEARTBEAT_INTERVAL must be a time such as 500ms, 10s, 2m or a number of ms, not 'soon'`,
+      `--max-failed-probes must be a whole number, not '1.5'`,
       `a.yaml: port must be a whole number, not 'many'`,
       `KVORUM_FORMAT must be one of json, pretty, not 'xml'`,
     ]);
@@ -143,8 +145,8 @@ describe('readConfiguration', () => {
     expect(problemsOf(['--port', '70000'])).toEqual([
       `--port must be at least 1 and at most 65535, not '70000'`,
     ]);
-    expect(problemsOf(['--lease', '1s', '--lease-ms', '2'])).toEqual([
-      '--lease and --lease-ms are one setting: give it once',
+    expect(problemsOf(['--read-lease-duration', '1s', '--read-lease-duration-ms', '2'])).toEqual([
+      '--read-lease-duration and --read-lease-duration-ms are the same setting; specify only one',
     ]);
     expect(problemsOf(['--config', 'gone'])).toEqual([
       'config file gone cannot be read: ENOENT: no such file',

@@ -10,7 +10,7 @@ import { checksum } from '../../../node/storage/checksum.js';
 import { entry, ScriptedWorker } from './harness.js';
 
 const largeBytes = 8 * 1024 * 1024;
-const count = defaultLimits.applyLagBytesMax / largeBytes;
+const count = defaultLimits.maxApplyLagBytes / largeBytes;
 
 function large(seq: number): Entry {
   const content = { kind: 'put', version: { epoch: 1, seq }, logTime: 1, created: true } as const;
@@ -31,19 +31,19 @@ describe('a replica at the apply lag byte limit', () => {
     for (let round = 0; round < 3; round += 1) {
       const before = a.replica.log.lastSeq;
       for (let at = 1; at < count; at += 1) follow(a, before, [large(before + at)]);
-      a.pass(defaultLimits.tickMs);
+      a.pass(defaultLimits.tickIntervalMs);
       follow(a, before, [large(before + count)]);
       expect(a.replica.log.lastSeq).toBe(before + count);
       expect(a.take('b', 'ack').at(-1)?.durableSeq).toBe(before + count);
-      a.pass(defaultLimits.tickMs);
+      a.pass(defaultLimits.tickIntervalMs);
       follow(a, before, [entry(1, before + count + 1)]);
       expect(a.take('b', 'refusal')).toMatchObject([{ reason: 'busy' }]);
       expect(a.take('b', 'ack')).toMatchObject([{ durableSeq: before + count }]);
       expect(a.replica.log.lastSeq).toBe(before + count);
       follow(a, before + count, []);
-      a.pass(defaultLimits.tickMs);
+      a.pass(defaultLimits.tickIntervalMs);
       a.settle();
-      a.pass(defaultLimits.tickMs);
+      a.pass(defaultLimits.tickIntervalMs);
       expect(a.replica.log.appliedSeq).toBe(before + count);
     }
     follow(a, a.replica.log.lastSeq, [entry(1, a.replica.log.lastSeq + 1)]);
@@ -55,7 +55,7 @@ it('rejects large values but accepts small ones while the apply lag exceeds half
   const a = new ScriptedWorker();
   for (let at = 1; at <= count / 2; at += 1) follow(a, 0, [large(at)]);
   a.serve(2);
-  a.pass(defaultLimits.tickMs);
+  a.pass(defaultLimits.tickIntervalMs);
   const value = new Uint8Array(100_000);
   expect(a.write('large', value)).toMatchObject([{ type: 'notApplied', reason: 'overloaded' }]);
   const outcomes = a.write('small');

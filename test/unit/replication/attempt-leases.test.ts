@@ -8,7 +8,7 @@ describe('a leader that the ring has not confirmed', () => {
   it('requests no read lease, because the next fence would have to wait for it to expire', () => {
     const a = new ScriptedWorker();
     a.lead(2);
-    a.pass(2 * defaultLimits.leaseMs);
+    a.pass(2 * defaultLimits.readLeaseDurationMs);
     a.settle();
     const wanted = leasesWanted(a);
     expect(wanted.length).toBeGreaterThan(2);

@@ -2,7 +2,7 @@ import { describe, expect, it } from '@jest/globals';
 import { defaultLimits } from '../../../core/limits.js';
 import { ScriptedWorker } from './harness.js';
 
-const { leaseMs, leaseMarginMs } = defaultLimits;
+const { readLeaseDurationMs: leaseMs, readLeaseMarginMs } = defaultLimits;
 
 /** Suspends the host of a primary that holds a read lease from `b`, and returns its state after resuming. */
 function suspended(forMs: number): { hasLease: boolean; jumps: number } {
@@ -11,19 +11,19 @@ function suspended(forMs: number): { hasLease: boolean; jumps: number } {
   a.from('b', { ...a.ackMessage(2, 0), leaseMs });
   expect(a.replica.leader?.peers.get('b')?.leaseUntil).toBeGreaterThan(a.now);
   a.suspendedMs = forMs;
-  a.pass(defaultLimits.tickMs);
+  a.pass(defaultLimits.tickIntervalMs);
   const { leaseUntil = 0 } = a.replica.leader?.peers.get('b') ?? {};
   return { hasLease: leaseUntil > a.now, jumps: a.worker.measured.clockJumps };
 }
 
 describe('a primary whose host was suspended', () => {
   it('drops its read lease when the pause reaches the clock drift margin', () => {
-    for (const forMs of [leaseMarginMs, 100, 190, 5_000]) expect(suspended(forMs).hasLease).toBe(false);
-    expect(suspended(leaseMarginMs / 4).hasLease).toBe(true);
+    for (const forMs of [readLeaseMarginMs, 100, 190, 5_000]) expect(suspended(forMs).hasLease).toBe(false);
+    expect(suspended(readLeaseMarginMs / 4).hasLease).toBe(true);
   });
 
   it('counts a clock jump only for a long pause, not for gradual clock adjustment', () => {
-    expect(suspended(leaseMarginMs).jumps).toBe(0);
+    expect(suspended(readLeaseMarginMs).jumps).toBe(0);
     expect(suspended(leaseMs).jumps).toBe(1);
   });
 });
@@ -46,12 +46,12 @@ function hasLeaseAfter(ownMs: number, theirMs: number): boolean {
 describe('a primary whose monotonic and wall clocks both paused', () => {
   it('drops its read lease when a message shows that a peer clock advanced further', () => {
     expect(hasLeaseAfter(100, 100 + leaseMs)).toBe(false);
-    expect(hasLeaseAfter(100, 100 + leaseMarginMs)).toBe(false);
+    expect(hasLeaseAfter(100, 100 + readLeaseMarginMs)).toBe(false);
   });
 
   it('keeps its read lease when a message is merely delayed or clocks differ slightly', () => {
     expect(hasLeaseAfter(400, 100)).toBe(true);
-    expect(hasLeaseAfter(100, 100 + leaseMarginMs / 4)).toBe(true);
+    expect(hasLeaseAfter(100, 100 + readLeaseMarginMs / 4)).toBe(true);
   });
 
   it('ignores a read lease granted for a request sent before the pause', () => {

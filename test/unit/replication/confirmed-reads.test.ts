@@ -2,10 +2,10 @@ import { describe, expect, it } from '@jest/globals';
 import { defaultLimits } from '../../../core/limits.js';
 import { ScriptedWorker } from './harness.js';
 
-const { leaseMs } = defaultLimits;
+const { readLeaseDurationMs: leaseMs } = defaultLimits;
 
 /** Creates a primary that holds a read lease from `b`. */
-function leased(reads: 'lease' | 'confirmed'): ScriptedWorker {
+function leased(reads: 'lease' | 'quorum'): ScriptedWorker {
   const a = new ScriptedWorker({}, {}, { reads });
   a.serve(2);
   a.from('b', { ...a.ackMessage(2, 0), leaseMs });
@@ -14,7 +14,7 @@ function leased(reads: 'lease' | 'confirmed'): ScriptedWorker {
 
 describe('a primary in the confirmed read mode', () => {
   it('responds to reads only after a follower acknowledges a later request', () => {
-    const a = leased('confirmed');
+    const a = leased('quorum');
     const answers = [a.ask('x'), a.ask('y'), a.ask('z')];
     const before = a.ackMessage(2, 0, a.replica.leader?.round);
     a.endTick();
@@ -29,7 +29,7 @@ describe('a primary in the confirmed read mode', () => {
   });
 
   it('also confirms writes that append no log entry', () => {
-    const a = leased('confirmed');
+    const a = leased('quorum');
     const outcomes = a.remove('never there');
     expect(outcomes).toEqual([]);
     a.endTick();

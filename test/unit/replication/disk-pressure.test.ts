@@ -280,7 +280,7 @@ describe('a primary with a follower that rejects entries', () => {
       a.from('b', gap, a.ackMessage(2, previousSeq, round));
     }
     expect(a.take('b', 'append')).toEqual([]);
-    a.pass(2 * defaultLimits.leaseRenewalMs);
+    a.pass(2 * defaultLimits.readLeaseRenewIntervalMs);
     const [sent, ...more] = entriesTo(a, 'b');
     expect(sent).toMatchObject({ previousSeq });
     expect(sent?.entries).toHaveLength(3);
@@ -292,7 +292,7 @@ describe('a primary with a follower that rejects entries', () => {
     write(a, 1_000);
     const [{ previousSeq, round } = { previousSeq: NaN, round: NaN }] = entriesTo(a, 'b');
     a.from('b', busy(previousSeq), a.ackMessage(2, previousSeq, round));
-    a.pass(2 * defaultLimits.leaseRenewalMs);
+    a.pass(2 * defaultLimits.readLeaseRenewIntervalMs);
     const trials = entriesTo(a, 'b');
     const tried = trials.flatMap(({ entries }) => entries).length;
     expect(trials[0]).toMatchObject({ previousSeq });
@@ -311,7 +311,7 @@ describe('a primary with a follower that rejects entries', () => {
     a.pass(1_000);
     expect(entriesTo(a, 'b')).toEqual([]);
     a.from('b', { type: 'disk', full: false });
-    a.pass(2 * defaultLimits.leaseRenewalMs);
+    a.pass(2 * defaultLimits.readLeaseRenewIntervalMs);
     expect(entriesTo(a, 'b')[0]?.entries).toHaveLength(3);
   });
 });
@@ -363,7 +363,7 @@ describe('a follower with a full disk', () => {
     a.from('b', { ...offered, wantsLease: true });
     a.settle();
     expect(a.take('b', 'refusal')).toMatchObject([{ reason: 'busy', lastSeq: 0 }]);
-    expect(a.take('b', 'ack')).toMatchObject([{ durableSeq: 0, leaseMs: defaultLimits.leaseMs }]);
+    expect(a.take('b', 'ack')).toMatchObject([{ durableSeq: 0, leaseMs: defaultLimits.readLeaseDurationMs }]);
     expect(a.replica.log.lastSeq).toBe(0);
     measure(a, 100 * gibibyte);
     expect(a.take('b', 'disk')).toEqual([{ type: 'disk', full: false }]);

@@ -5,7 +5,7 @@ import type { UnappliedEntry } from '../../../core/replication/state/leader.js';
 import { ScriptedWorker } from './harness.js';
 
 const epoch = 2;
-const { tickMs } = defaultLimits;
+const { tickIntervalMs } = defaultLimits;
 const patient = { applyDelayMs: 60_000 };
 
 /** Creates a primary with `writes` committed entries, none of which has been submitted to the table. */
@@ -25,9 +25,9 @@ function committed(
 describe('committed entries', () => {
   it('are batched for up to the apply delay', () => {
     const a = committed(1, { applyDelayMs: 2_000 });
-    a.pass(2_000 - tickMs);
+    a.pass(2_000 - tickIntervalMs);
     expect(a.applied).toHaveLength(0);
-    a.pass(tickMs);
+    a.pass(tickIntervalMs);
     expect(a.applied).toHaveLength(1);
   });
 
@@ -39,39 +39,39 @@ describe('committed entries', () => {
     a.write('key');
     a.settle();
     a.from('b', a.ackMessage(epoch, 1));
-    a.pass(1_500 - tickMs);
+    a.pass(1_500 - tickIntervalMs);
     expect(a.applied).toHaveLength(0);
-    a.pass(tickMs);
+    a.pass(tickIntervalMs);
     expect(a.applied).toHaveLength(1);
   });
 
   it('are applied immediately when there are many of them', () => {
-    const few = committed(9, { ...patient, applyLagEntriesMax: 60 });
+    const few = committed(9, { ...patient, maxApplyLagEntries: 60 });
     few.pass(1_000);
     expect(few.applied).toHaveLength(0);
-    const many = committed(10, { ...patient, applyLagEntriesMax: 30 });
-    many.pass(tickMs);
+    const many = committed(10, { ...patient, maxApplyLagEntries: 30 });
+    many.pass(tickIntervalMs);
     expect(many.applied).toHaveLength(10);
   });
 
   it('are applied immediately when they are large, well before writes are rejected', () => {
-    const a = committed(20, { ...patient, applyLagBytesMax: 4_000 });
-    a.pass(tickMs);
+    const a = committed(20, { ...patient, maxApplyLagBytes: 4_000 });
+    a.pass(tickIntervalMs);
     expect(a.applied).toHaveLength(20);
     expect(a.write('another')).toEqual([]);
   });
 
   it('skip the apply delay while another large batch is pending', () => {
-    const a = committed(10, { ...patient, applyLagEntriesMax: 60 });
-    a.pass(tickMs);
+    const a = committed(10, { ...patient, maxApplyLagEntries: 60 });
+    a.pass(tickIntervalMs);
     for (let number = 11; number <= 25; number += 1) a.write(String(number));
     a.answerLog();
     a.endTick();
     a.settle();
     a.from('b', a.ackMessage(epoch, 25));
-    a.pass(tickMs);
+    a.pass(tickIntervalMs);
     a.settle();
-    a.pass(tickMs);
+    a.pass(tickIntervalMs);
     a.settle();
     expect(a.replica.log.appliedSeq).toBe(25);
   });
@@ -90,8 +90,8 @@ describe('applying entries on a nearly full disk', () => {
   it('retries a transaction that runs out of space, halving its size each time', () => {
     const a = committed(1_000, { applyDelayMs: 2_000 });
     a.tableRoom = 100;
-    for (let passed = 0; passed < 6_000; passed += tickMs) {
-      a.pass(tickMs);
+    for (let passed = 0; passed < 6_000; passed += tickIntervalMs) {
+      a.pass(tickIntervalMs);
       a.settle();
     }
     expect(a.applied).toHaveLength(1_000);
@@ -101,7 +101,7 @@ describe('applying entries on a nearly full disk', () => {
 
 describe('releasing applied entries from memory', () => {
   /** Limits under which ten entries are released per step. */
-  const inSteps = { applyLagEntriesMax: 1_200, applyDelayMs: 1 };
+  const inSteps = { maxApplyLagEntries: 1_200, applyDelayMs: 1 };
 
   function unappliedCount(a: ScriptedWorker): number {
     return a.replica.leader?.unapplied.size ?? 0;
@@ -109,7 +109,7 @@ describe('releasing applied entries from memory', () => {
 
   it('proceeds in steps, one per event loop iteration', () => {
     const a = committed(25, inSteps);
-    a.pass(tickMs);
+    a.pass(tickIntervalMs);
     expect(a.replica.log.appliedSeq).toBe(0);
     const seen = [];
     for (let turn = 0; turn < 4; turn += 1) {
@@ -126,7 +126,7 @@ describe('releasing applied entries from memory', () => {
 
   it('completes before the worker becomes idle or requests a checkpoint', () => {
     const a = committed(25, inSteps);
-    a.pass(tickMs);
+    a.pass(tickIntervalMs);
     a.endTick();
     a.worker.tick();
     expect(a.replica.log.appliedSeq).toBe(20);
@@ -141,7 +141,7 @@ describe('releasing applied entries from memory', () => {
     const a = committed(30, inSteps, () => 'counter');
     for (let number = 31; number <= 50; number += 1) a.write('counter');
     a.settle();
-    a.pass(tickMs);
+    a.pass(tickIntervalMs);
     a.settle();
     expect(a.replica.log).toMatchObject({ appliedSeq: 30, lastSeq: 50 });
     const [newest = null] = a.replica.leader?.unapplied.values() ?? [];

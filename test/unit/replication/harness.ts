@@ -109,7 +109,7 @@ export class ScriptedWorker {
       recovered: {
         storeId: 'store-a',
         bootCount: 1,
-        leaseMs: defaultLimits.leaseMs,
+        leaseMs: defaultLimits.readLeaseDurationMs,
         ring: null,
         home: '',
         runs: [{ bootCount: 1, runId: 'run', begunAt: 0 }],
@@ -259,8 +259,8 @@ export class ScriptedWorker {
   }
 
   pass(ms: number): void {
-    for (let passed = 0; passed < ms; passed += defaultLimits.tickMs) {
-      this.now += defaultLimits.tickMs;
+    for (let passed = 0; passed < ms; passed += defaultLimits.tickIntervalMs) {
+      this.now += defaultLimits.tickIntervalMs;
       this.worker.tick();
     }
   }

@@ -4,7 +4,7 @@ import { defaultLimits } from '../../../core/limits.js';
 import { formatRunId } from '../../../core/protocol/run-id.js';
 import { ScriptedWorker } from './harness.js';
 
-const { heartbeatMs } = defaultLimits;
+const { heartbeatIntervalMs } = defaultLimits;
 /** Tick interval of an idle worker, in milliseconds. */
 const restMs = 250;
 
@@ -34,7 +34,7 @@ describe('heartbeats of an idle worker', () => {
       (tick) => [0, 60, -1, 30][tick % 4] ?? 0,
       () => undefined,
     );
-    expect(Math.max(...found)).toBeLessThanOrEqual(heartbeatMs + 61);
+    expect(Math.max(...found)).toBeLessThanOrEqual(heartbeatIntervalMs + 61);
     expect(found.length).toBeGreaterThanOrEqual(18);
     expect(found.length).toBeLessThanOrEqual(20);
   });
@@ -49,26 +49,26 @@ describe('heartbeats of an idle worker', () => {
         a.worker.tick();
       },
     );
-    expect(Math.max(...found)).toBeLessThanOrEqual(heartbeatMs);
+    expect(Math.max(...found)).toBeLessThanOrEqual(heartbeatIntervalMs);
   });
 
   it('resend the local store report on reportAll, because the first may have been lost', () => {
     const a = new ScriptedWorker();
     a.worker.controllerConnected('controller', formatRunId('run', '', []));
-    a.pass(4 * heartbeatMs);
+    a.pass(4 * heartbeatIntervalMs);
     const told = () => a.storeReports.length;
     const before = told();
-    a.pass(4 * heartbeatMs);
+    a.pass(4 * heartbeatIntervalMs);
     expect(told()).toBe(before);
     a.worker.controllerRequest('controller', { type: 'reportAll' });
-    a.pass(heartbeatMs);
+    a.pass(heartbeatIntervalMs);
     expect(told()).toBe(before + 1);
   });
 
   it('are sent on the next tick when peer connectivity or the disk-full state changes', () => {
     const a = new ScriptedWorker();
     a.worker.controllerConnected('controller', 'run');
-    a.pass(4 * heartbeatMs);
+    a.pass(4 * heartbeatIntervalMs);
     for (const change of [
       () => a.worker.peerDisconnected('b'),
       () => a.worker.peerConnected({ id: 'b', storeId: 'store-b', bootCount: 1, runId: 'run' }),
@@ -76,10 +76,10 @@ describe('heartbeats of an idle worker', () => {
       () => a.diskMeasured({ freeBytes: 1e12 }),
     ]) {
       // Wait for a scheduled heartbeat, so that the next one cannot be a scheduled one.
-      for (a.heartbeats.length = 0; a.heartbeats.length === 0;) a.pass(defaultLimits.tickMs);
+      for (a.heartbeats.length = 0; a.heartbeats.length === 0;) a.pass(defaultLimits.tickIntervalMs);
       a.heartbeats.length = 0;
       change();
-      a.pass(defaultLimits.tickMs);
+      a.pass(defaultLimits.tickIntervalMs);
       expect(a.heartbeats.map(({ at }) => at)).toEqual([a.now]);
     }
   });
@@ -92,8 +92,8 @@ it.each([
   const a = new ScriptedWorker();
   a.worker.controllerConnected('controller', runId);
   a.rejectedConfiguration.push('certificate');
-  a.pass(4 * heartbeatMs);
+  a.pass(4 * heartbeatIntervalMs);
   a.rejectedConfiguration.pop();
-  a.pass(4 * heartbeatMs);
+  a.pass(4 * heartbeatIntervalMs);
   expect(a.configurationReports).toEqual(reports);
 });

@@ -74,7 +74,7 @@ function reporting(): ScriptedWorker {
   const a = new ScriptedWorker();
   a.serve(2);
   a.worker.controllerConnected('controller', 'run');
-  a.pass(2 * defaultLimits.heartbeatMs);
+  a.pass(2 * defaultLimits.heartbeatIntervalMs);
   a.heartbeats.length = 0;
   return a;
 }
@@ -99,13 +99,13 @@ describe('heartbeats to the controller', () => {
   it('report once when an unresponsive follower falls far behind, and once when it catches up', () => {
     const a = reporting();
     leaveBehind(a);
-    a.pass(2 * defaultLimits.heartbeatMs);
+    a.pass(2 * defaultLimits.heartbeatIntervalMs);
     expect(told(a)).toEqual([false]);
     a.from('b', a.ackMessage(2, 100, 6));
-    a.pass(2 * defaultLimits.heartbeatMs);
+    a.pass(2 * defaultLimits.heartbeatIntervalMs);
     expect(told(a)).toEqual([]);
     a.from('b', a.ackMessage(2, 4_990, 7));
-    a.pass(2 * defaultLimits.heartbeatMs);
+    a.pass(2 * defaultLimits.heartbeatIntervalMs);
     expect(told(a)).toEqual([true]);
   });
 
@@ -116,7 +116,7 @@ describe('heartbeats to the controller', () => {
     a.worker.controllerConnected('another', 'run');
     a.worker.peerConnected(b);
     a.from('b', a.ackMessage(2, a.replica.log.durable.lastSeq));
-    a.pass(2 * defaultLimits.heartbeatMs);
+    a.pass(2 * defaultLimits.heartbeatIntervalMs);
     const seen = told(a);
     expect(seen[0]).toBe(false);
     expect(seen.at(-1)).toBe(true);

@@ -15,9 +15,9 @@ function commit(a: ScriptedWorker): void {
 }
 
 function applied(a: ScriptedWorker): void {
-  a.pass(defaultLimits.tickMs);
+  a.pass(defaultLimits.tickIntervalMs);
   a.settle();
-  a.pass(defaultLimits.tickMs);
+  a.pass(defaultLimits.tickIntervalMs);
 }
 
 function primary(): ScriptedWorker {

@@ -57,18 +57,18 @@ describe('the log size limit after a worker starts', () => {
   function trims(logBytes: number): string[] {
     const a = new ScriptedWorker({ ...found(), logBytes });
     a.settle();
-    a.pass(defaultLimits.tickMs);
+    a.pass(defaultLimits.tickIntervalMs);
     a.settle();
-    a.pass(defaultLimits.tickMs);
+    a.pass(defaultLimits.tickIntervalMs);
     for (const done of a.checkpoints.splice(0)) done([{ partition: 0, seq: 10 }]);
     return a.waiting().filter((type) => type === 'trim');
   }
 
   it('compacts an oversized log at the first checkpoint, even if followers lag', () => {
-    expect(trims(defaultLimits.logBytesPerPartitionMax + 1)).toEqual(['trim']);
+    expect(trims(defaultLimits.maxLogBytesPerPartition + 1)).toEqual(['trim']);
   });
 
   it('retains a log below the limit for lagging followers', () => {
-    expect(trims(defaultLimits.logBytesPerPartitionMax - 1_000)).toEqual([]);
+    expect(trims(defaultLimits.maxLogBytesPerPartition - 1_000)).toEqual([]);
   });
 });

@@ -61,6 +61,6 @@ describe('log time', () => {
     worker.serve(2);
     const first = timeOfWrite(worker);
     worker.now += 3_600_000;
-    expect(timeOfWrite(worker) - first).toBeLessThanOrEqual(10 * defaultLimits.tickMs);
+    expect(timeOfWrite(worker) - first).toBeLessThanOrEqual(10 * defaultLimits.tickIntervalMs);
   });
 });

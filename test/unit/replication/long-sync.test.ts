@@ -4,12 +4,12 @@ import { entry, ScriptedWorker } from './harness.js';
 
 /** Number of log entries after the applied position (10). None of them is known to be committed yet. */
 const tailEntries = 40;
-const syncBytesMax = 400;
+const maxSyncBytes = 400;
 
 function leading(): ScriptedWorker {
   const tail = Array.from({ length: tailEntries }, (_, index) => entry(1, 11 + index));
   const positions = { lastSeq: 10 + tailEntries, commitSeq: 10, appliedSeq: 10, baseSeq: 10 };
-  const a = new ScriptedWorker({ ...positions, tail }, { syncBytesMax });
+  const a = new ScriptedWorker({ ...positions, tail }, { maxSyncBytes });
   a.lead(2);
   a.sent.length = 0;
   return a;
@@ -21,7 +21,7 @@ describe('a replica that needs more entries than fit in one sync message', () =>
     a.from('b', a.reportMessage(2, { staged: { number: 1, atSeq: 10 } }));
     const parts = a.take('b', 'sync');
     for (let tick = 0; tick < tailEntries; tick += 1) {
-      a.pass(defaultLimits.tickMs);
+      a.pass(defaultLimits.tickIntervalMs);
       const next = a.take('b', 'sync');
       // The parts are paced, because the connection's send queue is bounded.
       expect(next.length).toBeLessThanOrEqual(1);

@@ -62,7 +62,7 @@ describe('a follower with unapplied entries', () => {
   it('reports staleness as the time since it last had all entries known to be committed', () => {
     const a = backup(3);
     for (let seq = 3; seq < 30; seq += 1) {
-      a.pass(defaultLimits.tickMs);
+      a.pass(defaultLimits.tickIntervalMs);
       follow(a, seq, 1);
     }
     expect(a.readHere(key)).toMatchObject([{ staleMs: 0 }]);
@@ -103,11 +103,11 @@ describe('a primary with unapplied entries', () => {
   it('reports staleness once its leadership has not been confirmed recently', () => {
     const a = new ScriptedWorker({}, patient);
     a.serve(2);
-    a.from('b', { ...a.ackMessage(2, 0), leaseMs: defaultLimits.leaseMs });
+    a.from('b', { ...a.ackMessage(2, 0), leaseMs: defaultLimits.readLeaseDurationMs });
     expect(a.readHere(key)).toMatchObject([{ staleMs: 0 }]);
-    a.pass(defaultLimits.leaseMs);
-    expect(a.readHere(key)).toMatchObject([{ staleMs: defaultLimits.leaseMs }]);
+    a.pass(defaultLimits.readLeaseDurationMs);
+    expect(a.readHere(key)).toMatchObject([{ staleMs: defaultLimits.readLeaseDurationMs }]);
     a.pass(3_000);
-    expect(a.readHere(key)).toMatchObject([{ staleMs: defaultLimits.leaseMs + 3_000 }]);
+    expect(a.readHere(key)).toMatchObject([{ staleMs: defaultLimits.readLeaseDurationMs + 3_000 }]);
   });
 });

@@ -30,7 +30,7 @@ describe('a peer with a long send queue', () => {
     a.settle();
     expect(outcomes).toMatchObject([{ type: 'applied' }]);
     a.queued.b = 0;
-    a.pass(defaultLimits.tickMs);
+    a.pass(defaultLimits.tickIntervalMs);
     expect(entriesTo(a, 'b')).toBe(1);
   });
 
@@ -41,7 +41,7 @@ describe('a peer with a long send queue', () => {
     expect(entriesTo(a, 'b')).toBe(1);
     a.write('large', large);
     a.settle();
-    a.pass(2 * defaultLimits.leaseRenewalMs);
+    a.pass(2 * defaultLimits.readLeaseRenewIntervalMs);
     const asked = a.take('b', 'append');
     expect(asked.length).toBeGreaterThan(0);
     expect(asked.every(({ entries, wantsLease }) => entries.length === 0 && wantsLease)).toBe(true);

@@ -1,9 +1,9 @@
-/** Admission of writes under a low `uncommittedBytesMax`. */
+/** Admission of writes under a low `maxUncommittedBytes`. */
 import { expect, it } from '@jest/globals';
 import { ScriptedWorker } from './harness.js';
 
 it('admits one write that exceeds the limit, and rejects others until it is committed', () => {
-  const worker = new ScriptedWorker({}, { uncommittedBytesMax: 40 });
+  const worker = new ScriptedWorker({}, { maxUncommittedBytes: 40 });
   worker.serve(2);
   const lastSeq = worker.replica.log.lastSeq;
   expect(worker.write('first', new Uint8Array(100))).toEqual([]);

@@ -52,7 +52,7 @@ describe('without a controller', () => {
 
   it('a local store persists a promise but does not respond to the fence until it is validated', () => {
     const a = opened('b', 'c');
-    a.pass(defaultLimits.leaseMs);
+    a.pass(defaultLimits.readLeaseDurationMs);
     a.fence(2);
     a.pass(100);
     expect(a.fenced).toEqual([]);

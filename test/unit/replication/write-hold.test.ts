@@ -6,11 +6,11 @@ import { ScriptedWorker } from './harness.js';
 
 afterEach(mendRules);
 
-const { leaseMs } = defaultLimits;
+const { readLeaseDurationMs: leaseMs } = defaultLimits;
 
 function ask(a: ScriptedWorker, step: 'hold' | 'letGo', requestId = 1): void {
   a.worker.controllerRequest('controller', { type: 'mark', requestId, step });
-  if (step === 'letGo') a.pass(defaultLimits.tickMs);
+  if (step === 'letGo') a.pass(defaultLimits.tickIntervalMs);
 }
 
 /** Creates a primary with a read lease from `b`, one committed entry, and writes paused. */
@@ -49,7 +49,7 @@ describe('a primary that takes part in a consistent cut', () => {
   it('resumes writes after a timeout, and then does not confirm the cut', () => {
     const a = holding();
     a.write('meanwhile');
-    a.pass(markHoldMs + defaultLimits.tickMs);
+    a.pass(markHoldMs + defaultLimits.tickIntervalMs);
     expect(a.replica.log.lastSeq).toBe(2);
     ask(a, 'letGo');
     a.settle();
@@ -64,7 +64,7 @@ describe('a primary that takes part in a consistent cut', () => {
     a.pass(markHoldMaxMs / 2);
     expect(a.replica.log.lastSeq).toBe(0);
     a.from('b', a.ackMessage(2, 0));
-    a.pass(markHoldMaxMs / 2 + defaultLimits.tickMs);
+    a.pass(markHoldMaxMs / 2 + defaultLimits.tickIntervalMs);
     ask(a, 'letGo');
     expect(a.marks.at(-1)).toMatchObject({ step: 'vouched', refused: 'it had to let its writes go' });
   });
@@ -76,7 +76,7 @@ describe('a primary that takes part in a consistent cut', () => {
     ask(a, 'letGo');
     a.settle();
     expect(a.marks).toHaveLength(1);
-    a.pass(markVouchMs + defaultLimits.tickMs);
+    a.pass(markVouchMs + defaultLimits.tickIntervalMs);
     a.settle();
     expect(a.marks.at(-1)).toMatchObject({ step: 'vouched', refused: 'too few replicas answer' });
   });
@@ -92,7 +92,7 @@ describe('a primary that takes part in a consistent cut', () => {
     a.settle();
     expect(a.marks).toHaveLength(1);
     a.from('b', { ...a.ackMessage(2, 1), leaseMs });
-    a.pass(defaultLimits.tickMs);
+    a.pass(defaultLimits.tickIntervalMs);
     expect(a.marks.at(-1)).toMatchObject({ step: 'vouched', refused: '', positions: [position] });
   });
 
@@ -110,14 +110,14 @@ describe('a primary that takes part in a consistent cut', () => {
     ask(a, 'hold');
     ask(a, 'letGo');
     a.settle();
-    a.pass(defaultLimits.tickMs);
+    a.pass(defaultLimits.tickIntervalMs);
     expect(a.marks.at(-1)).toMatchObject({ step: 'vouched', refused: '' });
   });
 
   it('confirms the cut after the pause timed out when mark-needs-hold is disabled', () => {
     breakRule('mark-needs-hold');
     const a = holding();
-    a.pass(markHoldMs + defaultLimits.tickMs);
+    a.pass(markHoldMs + defaultLimits.tickIntervalMs);
     ask(a, 'letGo');
     a.settle();
     expect(a.marks.at(-1)).toMatchObject({ step: 'vouched', refused: '' });

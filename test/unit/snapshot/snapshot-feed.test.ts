@@ -42,7 +42,7 @@ function setUp() {
   };
   const source = {
     controller: 'me',
-    suspicionMs: 1_500,
+    heartbeatTimeoutMs: 1_500,
     controllerView,
     active: () => looks.active,
     events: () => log.all(),

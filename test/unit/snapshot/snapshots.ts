@@ -17,7 +17,7 @@ export function emptySnapshot(): ClusterSnapshot {
       awaited: 'the ring document',
       counts: { total: 0, fullyReplicated: 0, underReplicated: 0, withoutQuorum: 0, fewCopies: 0, moving: 0 },
       remainingMs: null,
-      suspicionMs: 1_500,
+      heartbeatTimeoutMs: 1_500,
     },
     workers: [],
     ages: [],

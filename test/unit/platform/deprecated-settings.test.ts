@@ -1,0 +1,88 @@
+/** Tests that the setting names of release 0.2.0 are still honored. */
+import { describe, expect, it } from '@jest/globals';
+import { launcherSettings } from '../../../launcher/config.js';
+import { restoreSettings } from '../../../launcher/restore-settings.js';
+import { workerSettings } from '../../../node/config.js';
+import { controllerSettings } from '../../../operator/config.js';
+import { kubernetesSettings } from '../../../operator/kubernetes/settings.js';
+import { readConfiguration } from '../../../platform/configuration/configuration.js';
+import {
+  deprecatedSettings,
+  withDeprecatedVariables,
+} from '../../../platform/configuration/deprecated-settings.js';
+import { environmentName, fileNames, flagName } from '../../../platform/configuration/setting-name.js';
+import type { Settings } from '../../../platform/configuration/setting.js';
+
+const settings: Settings = {
+  ...restoreSettings,
+  ...launcherSettings,
+  ...workerSettings,
+  ...controllerSettings,
+  ...kubernetesSettings,
+};
+
+/** A valid value that differs from the default, by placeholder. */
+const samples: Record<string, string> = {
+  '': 'true',
+  TIME: '7s',
+  SIZE: '17MiB',
+  N: '1717',
+  RATIO: '0.17',
+  URL: 'http://example.test/',
+  TOKEN: '1717-abcd',
+  COUNTS: 'last=17',
+  KEYS: `age1${'q'.repeat(58)}`,
+};
+
+function read(commandArguments: string[], environment: Record<string, string> = {}, file = '') {
+  const input = { commandArguments, environment, readFile: () => file };
+  return readConfiguration({ name: 'test', description: '' }, settings, input);
+}
+
+describe.each(Object.entries(deprecatedSettings))('%s', (key, deprecated) => {
+  const setting = settings[key];
+  const sample = samples[setting?.placeholder ?? ''] ?? 'sample';
+  const [oldText, text] = Object.entries(deprecated.values ?? {})[0] ?? [sample, sample];
+  const [name = ''] = fileNames(key);
+  const values = { [key]: setting?.parse(text) };
+
+  it('is accepted under its deprecated flag, variable and file key, with a warning', () => {
+    expect(values[key]).not.toEqual(setting?.defaultValue);
+    for (const old of fileNames(deprecated.key)) {
+      expect(read(setting?.placeholder === '' ? [flagName(old)] : [flagName(old), oldText])).toMatchObject({
+        values,
+        deprecations: [`${flagName(old)} is deprecated; use ${flagName(name)}`],
+      });
+      expect(read([], { [environmentName(old)]: oldText })).toMatchObject({
+        values,
+        warnings: [],
+        deprecations: [`${environmentName(old)} is deprecated; use ${environmentName(name)}`],
+      });
+      expect(read(['--config', 'c'], {}, `${old}: '${oldText}'`)).toMatchObject({
+        values,
+        deprecations: [`c: ${old} is deprecated; use c: ${name}`],
+      });
+    }
+  });
+
+  it('is passed to pods under both names, which causes no warning', () => {
+    const variables = withDeprecatedVariables({ [environmentName(name)]: text });
+    expect(variables[environmentName(fileNames(deprecated.key)[0] ?? '')]).toBe(oldText);
+    expect(read([], variables)).toMatchObject({ values, warnings: [], deprecations: [] });
+  });
+});
+
+it('rejects different values for the current and the deprecated name', () => {
+  expect(read([], { KVORUM_WAIT_FOR_ACCESS: 'true', KVORUM_WAIT_FOR_ACCESS_POLICY: 'false' })).toEqual({
+    type: 'wrong',
+    problems: [
+      'KVORUM_WAIT_FOR_ACCESS_POLICY and KVORUM_WAIT_FOR_ACCESS are the same setting; specify only one',
+    ],
+  });
+});
+
+it('lets a deprecated flag override a current variable', () => {
+  expect(read(['--no-local-door'], { KVORUM_ALLOW_UNAUTHENTICATED_LOOPBACK: 'true' })).toMatchObject({
+    values: { allowUnauthenticatedLoopback: false },
+  });
+});
