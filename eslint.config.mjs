@@ -90,7 +90,7 @@ export default defineConfig(
   { files: ['examples/**/*.ts'], rules: { 'max-lines': ['error', { max: 60 }] } },
   {
     // Job failures are logged to the console unless the application provides an error handler.
-    files: ['client/work.ts'],
+    files: ['client/consume.ts'],
     rules: { 'no-console': 'off' },
   },
   {

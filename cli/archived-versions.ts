@@ -5,7 +5,7 @@ import { existsSync } from 'node:fs';
 import path from 'node:path';
 import { createInterface } from 'node:readline';
 import { inspect, InvalidRequestError, UnavailableError } from '../client/index.js';
-import type { Collection, ExpiryOptions, Undone } from '../client/index.js';
+import type { Collection, ExpiryOptions, UndoResult } from '../client/index.js';
 import { runningClusterId } from './commands/backup.js';
 import { UsageError } from './exit-codes.js';
 import type { StoreOptions } from './connection/connection-options.js';
@@ -73,7 +73,7 @@ export async function putBack(
   key: string,
   found: ArchivedVersion,
   expiry: ExpiryOptions = {},
-): Promise<Undone> {
+): Promise<UndoResult> {
   const store = storeFor(found.type);
   const current = await inspect(store, key);
   if (found.deleted) {
@@ -82,7 +82,7 @@ export async function putBack(
     return { key, version: receipt?.version ?? found.version, restored: undefined };
   }
   const condition = current === undefined ? { ifAbsent: true } : { ifMatch: current.version };
-  const isKept = found.expiring === true && expiry.ttl === undefined && expiry.with === undefined;
+  const isKept = found.expiring === true && expiry.ttl === undefined && expiry.owner === undefined;
   if (isKept && current?.expiresIn === undefined) {
     const message = `The earlier value of ${JSON.stringify(key)} had a TTL or an owner: specify --ttl or --with to restore it`;
     throw new InvalidRequestError(message, { code: 'expiry-required', applied: 'nothing' });

@@ -21,7 +21,7 @@ const nameBytesMax = 255;
 const endsWithSeparator = /(^|[/:._=-])$/;
 
 export class KeptFolder {
-  /** The names in the listing that is in progress; null after `live`. */
+  /** The names in the listing that is in progress; null after `synced`. */
   private listed: Set<string> | null = new Set();
   /** The values of keys whose name is taken by a directory. */
   private readonly shadowed = new Map<string, Uint8Array>();
@@ -57,7 +57,7 @@ export class KeptFolder {
       this.listed = new Set();
       this.shadowed.clear();
     }
-    if (change.type === 'live') await this.removeUnlisted();
+    if (change.type === 'synced') await this.removeUnlisted();
     if (change.type !== 'put' && change.type !== 'delete') return;
     const name = fileNameOf(change.key.slice(this.prefix.length));
     if (name === undefined) {

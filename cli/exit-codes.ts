@@ -7,7 +7,7 @@ import {
   ConflictError,
   KvorumError,
   LockLostError,
-  LockTakenError,
+  LockTimeoutError,
   OutOfBoundsError,
   UnavailableError,
 } from '../client/index.js';
@@ -35,7 +35,7 @@ export class UsageError extends Error {
   override readonly name = 'UsageError';
 }
 
-const noes = [ConflictError, LockTakenError, OutOfBoundsError];
+const noes = [ConflictError, LockTimeoutError, OutOfBoundsError];
 
 /** Maps an error to an outcome. `isWrite` states whether the command may have changed data. */
 export function endingOf(error: unknown, isWrite: boolean): Ending {

@@ -59,9 +59,9 @@ export async function* performRows(
 function firstOf(rows: readonly OperationRow[]): readonly OperationRow[] {
   const read = new Set<string>();
   let length = 0;
-  const end = rows.findIndex(({ op, key, value = '', base64 = '' }, at) => {
+  const end = rows.findIndex(({ op, key, value = '', valueBase64 = '' }, at) => {
     if (op === 'get') read.add(key);
-    length += value.length + base64.length + key.length;
+    length += value.length + valueBase64.length + key.length;
     return at > 0 && (length > lengthMax || (op !== 'get' && read.has(key)));
   });
   return rows.slice(0, end < 0 ? rows.length : end);

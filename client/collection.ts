@@ -16,7 +16,7 @@ export interface Entry<Value> {
 }
 
 /** The result of a write: the key, relative to the collection's prefix, and its version. */
-export interface Receipt {
+export interface WriteResult {
   key: string;
   version: string;
 }
@@ -31,7 +31,7 @@ export interface GetOptions extends CallOptions {
    */
   consistency?: 'linearizable' | 'eventual' | undefined;
   /** Allows any replica to respond that has reached at least this version. */
-  atLeast?: string | undefined;
+  minVersion?: string | undefined;
   /** Reads this earlier version. Throws an error with the code `history-compacted` if it has been compacted. */
   version?: string | undefined;
 }
@@ -44,11 +44,11 @@ export interface WriteOptions {
   ifMatch?: string;
   /**
    * The TTL in seconds; fractions are allowed. `keep` preserves the current expiry time or owner, and fails
-   * with a `ConflictError` if the key does not exist. Without `ttl` and `with`, the key becomes permanent.
+   * with a `ConflictError` if the key does not exist. Without `ttl` and `owner`, the key becomes permanent.
    */
   ttl?: number | 'keep' | undefined;
   /** The owner: another key with the same `{tag}`. This key is deleted when the owner expires or is deleted. */
-  with?: string | undefined;
+  owner?: string | undefined;
 }
 
 /** Options for {@link Collection.put}. */
@@ -58,15 +58,15 @@ export interface PutOptions extends CallOptions, WriteOptions {}
 export interface ExpiryOptions {
   /** A new TTL in seconds. */
   ttl?: number | undefined;
-  /** A new owner; see {@link WriteOptions.with}. */
-  with?: string | undefined;
+  /** A new owner; see {@link WriteOptions.owner}. */
+  owner?: string | undefined;
 }
 
 /** Options for {@link Collection.update}. */
 export interface UpdateOptions extends CallOptions, ExpiryOptions {}
 
 /** Options for {@link Collection.delete}. `ifMatch` makes the deletion conditional on a version. */
-export type DeleteOptions = Omit<PutOptions, 'ifAbsent' | 'ttl' | 'with'>;
+export type DeleteOptions = Omit<PutOptions, 'ifAbsent' | 'ttl' | 'owner'>;
 
 /**
  * A set of keys with a common prefix and a codec for their values. Obtain one from {@link connect}.
@@ -104,7 +104,7 @@ export interface Collection<Value> {
    * await kv.put('owner', 'ada', { ifAbsent: true });
    * await kv.put('session/9', 'ada', { ttl: 1800 }); // expires after 30 minutes
    */
-  put(key: string, value: Value, options?: PutOptions): Promise<Receipt>;
+  put(key: string, value: Value, options?: PutOptions): Promise<WriteResult>;
 
   /**
    * Deletes a key and its dependent keys.
@@ -117,7 +117,7 @@ export interface Collection<Value> {
    * @example
    * await kv.delete('greeting');
    */
-  delete(key: string, options?: DeleteOptions): Promise<Receipt | undefined>;
+  delete(key: string, options?: DeleteOptions): Promise<WriteResult | undefined>;
 
   /**
    * Atomically reads, modifies and writes a key using compare-and-swap. If another client writes the key in

@@ -1,5 +1,5 @@
 /** Inspects and redrives the dead-letter queue, which holds the jobs that have used up their attempts. */
-import type { Collection, Receipt } from './collection.js';
+import type { Collection, WriteResult } from './collection.js';
 import { ConflictError, InvalidRequestError } from './errors.js';
 import { storeOf, targetOf } from './json-call.js';
 import { listKeys } from './list.js';
@@ -7,7 +7,7 @@ import { deadLetterSegment, originalJobKey } from './queue-keys.js';
 import type { CallOptions } from './transport.js';
 
 /** A dead-lettered job. `key` is an ordinary key: read it with `get`, and discard the job with `delete`. */
-export interface DeadLetter extends Receipt {
+export interface DeadLetter extends WriteResult {
   /** The key that the job had in its queue, and has again after a redrive. */
   readonly originalKey: string;
 }

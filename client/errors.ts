@@ -98,8 +98,8 @@ export class OutOfBoundsError extends KvorumError {
 }
 
 /** Timed out waiting for a lock that another client holds. */
-export class LockTakenError extends KvorumError {
-  override name = 'LockTakenError';
+export class LockTimeoutError extends KvorumError {
+  override name = 'LockTimeoutError';
 }
 
 /** A lock or job claim was lost or could not be renewed in time. Another client may hold it now. */

@@ -3,6 +3,7 @@
  * (`{"end":true,"rows":2}`), which proves that the file is complete.
  */
 import { InvalidRequestError } from './errors.js';
+import { upgradeRow } from './legacy-names.js';
 
 /** The contents of an export file, in chunks of any size. A Node.js readable stream is such a source. */
 export type ExportSource = AsyncIterable<Uint8Array | string> | Iterable<Uint8Array | string>;
@@ -10,8 +11,8 @@ export type ExportSource = AsyncIterable<Uint8Array | string> | Iterable<Uint8Ar
 export interface ExportRow {
   key: string;
   value?: string;
-  base64?: string;
-  type?: string;
+  valueBase64?: string;
+  contentType?: string;
   /** The version in the exporting cluster. An import ignores it. */
   version?: string;
   /** Remaining seconds. If `expiresAt` is also present, the earlier expiry applies. */
@@ -21,7 +22,7 @@ export interface ExportRow {
   /** The end of the delay of a job, in RFC 3339 format. */
   notBefore?: string;
   /** The owner of a dependent key. */
-  with?: string;
+  owner?: string;
   deleted?: boolean;
   ifAbsent?: boolean;
   ifMatch?: string;
@@ -38,12 +39,12 @@ export interface ExportLine {
 const textFields = [
   'key',
   'value',
-  'base64',
-  'type',
+  'valueBase64',
+  'contentType',
   'version',
   'expiresAt',
   'notBefore',
-  'with',
+  'owner',
   'ifMatch',
   'ifNoneMatch',
 ];
@@ -139,7 +140,7 @@ function parseObject(text: string): Record<string, unknown> | undefined {
   try {
     const parsed = JSON.parse(text) as unknown;
     const isObject = typeof parsed === 'object' && parsed !== null && !Array.isArray(parsed);
-    return isObject ? (parsed as Record<string, unknown>) : undefined;
+    return isObject ? upgradeRow(parsed as Record<string, unknown>) : undefined;
   } catch {
     return undefined;
   }
@@ -167,31 +168,31 @@ function rowProblem(fields: Record<string, unknown>): string | undefined {
       return `${name} has an unpaired surrogate`;
   }
   const row = fields as Partial<ExportRow>;
-  const { key = '', deleted = false, value, base64 } = row;
+  const { key = '', deleted = false, value, valueBase64 } = row;
   if (key === '' || key.includes('\0')) return 'key must not be empty or contain a zero byte';
   if (conditionFields.filter((name) => name in fields).length > 1) return 'a row can have only one condition';
   if (deleted) {
     const extra = Object.keys(fields).find((name) => !deletionFields.includes(name));
     return extra === undefined ? undefined : `${unknownField(extra)} in a deleted row`;
   }
-  if ((value === undefined) === (base64 === undefined)) return 'a row needs either value or base64';
-  if (base64 !== undefined && (base64.length % 4 !== 0 || !base64Text.test(base64)))
-    return 'base64 is not valid padded base64';
+  if ((value === undefined) === (valueBase64 === undefined)) return 'a row needs either value or valueBase64';
+  if (valueBase64 !== undefined && (valueBase64.length % 4 !== 0 || !base64Text.test(valueBase64)))
+    return 'valueBase64 is not valid padded base64';
   if (row.notBefore !== undefined && !isTimestamp(row.notBefore))
     return 'notBefore must be an RFC 3339 timestamp';
   return expiryProblem(key, row);
 }
 
-function expiryProblem(key: string, { ttl, expiresAt, with: owner }: Partial<ExportRow>): string | undefined {
+function expiryProblem(key: string, { ttl, expiresAt, owner }: Partial<ExportRow>): string | undefined {
   if (typeof ttl === 'number' && !(ttl > 0 && ttl <= ttlSecondsMax))
     return `ttl must be above 0 and at most ${ttlSecondsMax}`;
   if (ttl === 'keep' && expiresAt !== undefined) return 'expiresAt and "ttl":"keep" exclude each other';
   if (expiresAt !== undefined && !isTimestamp(expiresAt)) return 'expiresAt must be an RFC 3339 timestamp';
   if (owner === undefined) return undefined;
-  if (ttl !== undefined) return 'a row cannot have both ttl and with';
+  if (ttl !== undefined) return 'a row cannot have both ttl and owner';
   const [tag, ownerTag] = [key, owner].map((name) => /^[^{]*\{([^}]+)\}/.exec(name)?.[1]);
   const isValid = tag !== undefined && tag === ownerTag && owner !== key;
-  return isValid ? undefined : 'with must name another key with the same {tag}';
+  return isValid ? undefined : 'owner must be another key with the same {tag}';
 }
 
 function isTimestamp(text: string): boolean {

@@ -17,7 +17,7 @@ export interface ExportOptions extends CallOptions {
 interface ExportPage {
   keys: ExportRow[];
   omitted?: number;
-  after?: string;
+  nextAfter?: string;
 }
 
 /**
@@ -55,7 +55,7 @@ export async function* exportKeys(
     if (page.keys.length > 0) yield page.keys.map((row) => `${JSON.stringify(row)}\n`).join('');
     rows += page.keys.length;
     omitted += page.omitted ?? 0;
-    ({ after } = page);
+    after = page.nextAfter;
   } while (after !== undefined);
   yield formatTrailer(rows, omitted);
 }
@@ -64,6 +64,6 @@ export async function* exportKeys(
 export function rethrowUnsupported(error: unknown): never {
   if (!(error instanceof KvorumError) || error.code !== 'unknown-parameter') throw error;
   const { code, applied, requestId, attempts } = error;
-  const message = `The worker runs an earlier release that would lose expiry times. Upgrade it first: ${error.message}`;
+  const message = `The worker runs an earlier release that would lose expiry times, owners or content types. Upgrade it first: ${error.message}`;
   throw new UnsupportedError(message, { code, applied, requestId, attempts, cause: error });
 }

@@ -1,6 +1,6 @@
 /** `history` and `undo`: access to the earlier versions of a key that have not been compacted yet. */
 import { bytesOfBase64 } from './base64.js';
-import type { Collection, ExpiryOptions, Receipt } from './collection.js';
+import type { Collection, ExpiryOptions, WriteResult } from './collection.js';
 import { ConflictError, InvalidRequestError } from './errors.js';
 import { ask, storeOf, targetOf } from './json-call.js';
 import type { Row } from './json-call.js';
@@ -8,7 +8,7 @@ import type { StoreCollection } from './store-collection.js';
 import type { CallOptions } from './transport.js';
 
 /** One version in a key's history, as listed by {@link history}. */
-export interface PastVersion {
+export interface HistoryEntry {
   version: string;
   /** Whether this version is a deletion or an expiry. */
   deleted: boolean;
@@ -27,12 +27,12 @@ export interface UndoOptions extends CallOptions, ExpiryOptions {
 }
 
 /** The result of {@link undo}. `version` is the key's version afterwards. */
-export interface Undone extends Receipt {
+export interface UndoResult extends WriteResult {
   /** The earlier version whose value was restored, or undefined if the key is now absent. */
   restored: string | undefined;
 }
 
-const details = { values: 'true', expires: 'true' };
+const details = { values: 'true', includeTtl: 'true' };
 
 interface PastRow extends Row {
   version: string;
@@ -59,7 +59,7 @@ export async function* history(
   collection: Collection<unknown>,
   key: string,
   limits: CallOptions = {},
-): AsyncGenerator<PastVersion, void, undefined> {
+): AsyncGenerator<HistoryEntry, void, undefined> {
   for await (const row of rowsOf(storeOf(collection), key, {}, limits)) {
     const { version, deleted = false, created, bytes = 0 } = row;
     yield { version, deleted, bytes, ...(created && { created }) };
@@ -70,7 +70,7 @@ export async function* history(
  * Reverts the latest change of a key, which can be a deletion. A second call reverts the first.
  *
  * Unless `options` specifies an expiry, a permanent version is restored as permanent, and an expiring one
- * keeps the key's current TTL or owner. If the key no longer has one, `ttl` or `with` is required: an expired
+ * keeps the key's current TTL or owner. If the key no longer has one, `ttl` or `owner` is required: an expired
  * session or lock must not return as a permanent key.
  *
  * @param collection - The collection that contains the key.
@@ -79,7 +79,7 @@ export async function* history(
  * @returns The key's new version and the version that was restored.
  * @throws {@link ConflictError} if the key is modified concurrently or does not match `ifMatch`.
  * @throws {@link InvalidRequestError} with the code `history-compacted` if the earlier version is not available,
- *   or `expiry-required` if `ttl` or `with` is required.
+ *   or `expiry-required` if `ttl` or `owner` is required.
  * @example
  * await undo(kv, 'greeting');
  * await undo(kv, 'session/9', { ttl: 1800 });
@@ -87,8 +87,8 @@ export async function* history(
 export async function undo(
   collection: Collection<unknown>,
   key: string,
-  { to, ifMatch, ttl, with: owner, ...limits }: UndoOptions = {},
-): Promise<Undone> {
+  { to, ifMatch, ttl, owner, ...limits }: UndoOptions = {},
+): Promise<UndoResult> {
   const store = storeOf(collection);
   const [newest, before] = await firstOf(store, key, { limit: '2', ...details }, limits);
   if (newest === undefined) throw gone(key);
@@ -103,7 +103,7 @@ export async function undo(
     const receipt = await store.delete(key, { ...limits, ifMatch: newest.version });
     return { key, version: receipt?.version ?? newest.version, restored: undefined };
   }
-  const version = await putBack(store, key, newest, wanted, { ...limits, ttl, with: owner });
+  const version = await putBack(store, key, newest, wanted, { ...limits, ttl, owner });
   return { key, version, restored: wanted.version };
 }
 
@@ -112,10 +112,10 @@ async function putBack(
   store: StoreCollection<unknown>,
   key: string,
   newest: PastRow,
-  { value, base64 = '', type, expiring }: PastRow,
+  { value, valueBase64 = '', contentType, expiring }: PastRow,
   options: CallOptions & ExpiryOptions,
 ): Promise<string> {
-  const hasExpiry = options.ttl !== undefined || options.with !== undefined;
+  const hasExpiry = options.ttl !== undefined || options.owner !== undefined;
   if (!hasExpiry && expiring === true && newest.expiring !== true) {
     const message = `The earlier value of ${JSON.stringify(key)} had a TTL or an owner: specify ttl or with to restore it`;
     throw new InvalidRequestError(message, { code: 'expiry-required', applied: 'nothing' });
@@ -123,8 +123,8 @@ async function putBack(
   const condition = newest.deleted === true ? { ifAbsent: true } : { ifMatch: newest.version };
   const kept = hasExpiry || expiring !== true ? {} : ({ ttl: 'keep' } as const);
   const call = store.writeCall('PUT', key, { ...options, ...condition, ...kept });
-  if (type !== undefined) call.headers = { ...call.headers, 'Content-Type': type };
-  call.body = value === undefined ? bytesOfBase64(base64) : new TextEncoder().encode(value);
+  if (contentType !== undefined) call.headers = { ...call.headers, 'Content-Type': contentType };
+  call.body = value === undefined ? bytesOfBase64(valueBase64) : new TextEncoder().encode(value);
   return (await store.send(call)).version ?? '';
 }
 
@@ -160,13 +160,13 @@ async function* rowsOf(
   parameters: Record<string, string>,
   limits: CallOptions,
 ): AsyncGenerator<PastRow, void, undefined> {
-  let page: { versions: PastRow[]; after?: string } = { versions: [] };
+  let page: { versions: PastRow[]; nextAfter?: string } = { versions: [] };
   do {
-    const { after = parameters.after } = page;
+    const after = page.nextAfter ?? parameters.after;
     const target = targetOf('/v1/history', { ...parameters, key: store.prefix + key, after });
     page = await ask(store, { ...limits, method: 'GET', target, field: 'versions' });
     yield* page.versions;
-  } while (page.after !== undefined);
+  } while (page.nextAfter !== undefined);
 }
 
 function gone(key: string): InvalidRequestError {

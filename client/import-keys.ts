@@ -13,35 +13,35 @@ export interface ImportOptions extends CallOptions {
   /** Accepts a file without a trailer. @defaultValue false */
   partial?: boolean | undefined;
   /**
-   * Compares each row with the current value first. `keep` writes only absent keys; `replace` also writes keys
+   * Compares each row with the current value first. `skip` writes only absent keys; `overwrite` also writes keys
    * that have a different value or kind of expiry. By default every row is written.
    */
-  existing?: 'keep' | 'replace' | undefined;
-  /** Reports the outcome without writing. Requires `existing`. @defaultValue false */
+  onConflict?: 'skip' | 'overwrite' | undefined;
+  /** Reports the outcome without writing. Requires `onConflict`. @defaultValue false */
   dryRun?: boolean | undefined;
 }
 
-/** The number of rows by outcome. The last five fields are filled only with the option `existing`. */
+/** The number of rows by outcome. The last five fields are filled only with the option `onConflict`. */
 export interface ImportResult {
   /** Rows that were stored, including deletions. */
   rows: number;
   /** Rows that were skipped because they have expired. */
   expired: number;
   /** Dependent keys that were skipped because their owner does not exist. */
-  ownerless: number;
+  ownerMissing: number;
   /** Rows that were skipped because their condition did not hold. */
   conflicts: number;
   created: number;
   replaced: number;
   /** Keys that already had the value. */
-  equal: number;
+  unchanged: number;
   /** Keys that have a different value, which was kept. */
-  kept: number;
+  skipped: number;
   /** Up to ten keys of each outcome. */
-  some: Record<'created' | 'replaced' | 'kept', string[]>;
+  sampleKeys: Record<'created' | 'replaced' | 'skipped', string[]>;
 }
 
-type ImportResponse = Partial<ImportResult> & { ownerlessLines?: number[] };
+type ImportResponse = Partial<ImportResult> & { ownerMissingLines?: number[] };
 
 const requestRowsMax = 1_000;
 /** In characters. With one more row, a request stays below the size that a worker validates before writing. */
@@ -50,7 +50,7 @@ const requestLengthMax = 2 ** 20;
 const deferredLengthMax = 32 * 2 ** 20;
 const deferredRowOverhead = 100;
 const samplesMax = 10;
-const strictFields = ['with', 'expiresAt', 'notBefore', 'ifAbsent', 'ifMatch', 'ifNoneMatch'];
+const strictFields = ['contentType', 'owner', 'expiresAt', 'notBefore', 'ifAbsent', 'ifMatch', 'ifNoneMatch'];
 
 /**
  * Imports an export file. It reads the source once and sends it in requests of about 1 MiB, which are retried
@@ -108,7 +108,7 @@ export async function* groupLines(
 /** @throws {@link InvalidRequestError} if a row names a key outside the collection. */
 export function requirePrefix(prefix: string, lines: readonly ExportLine[]): void {
   const outside = lines.find(
-    ({ row }) => !row.key.startsWith(prefix) || row.with?.startsWith(prefix) === false,
+    ({ row }) => !row.key.startsWith(prefix) || row.owner?.startsWith(prefix) === false,
   );
   if (outside !== undefined)
     throw invalidLine(outside.number, `the row names a key outside the collection ${JSON.stringify(prefix)}`);
@@ -116,8 +116,17 @@ export function requirePrefix(prefix: string, lines: readonly ExportLine[]): voi
 
 class ImportRun {
   private readonly result: ImportResult = {
-    ...{ rows: 0, expired: 0, ownerless: 0, conflicts: 0, created: 0, replaced: 0, equal: 0, kept: 0 },
-    some: { created: [], replaced: [], kept: [] },
+    ...{
+      rows: 0,
+      expired: 0,
+      ownerMissing: 0,
+      conflicts: 0,
+      created: 0,
+      replaced: 0,
+      unchanged: 0,
+      skipped: 0,
+    },
+    sampleKeys: { created: [], replaced: [], skipped: [] },
   };
   /** Dependent rows whose owner did not exist when they were sent, by key. */
   private readonly deferred = new Map<string, ExportLine>();
@@ -140,7 +149,7 @@ class ImportRun {
       const keys = new Set(group.map(({ row }) => row.key));
       // The last row of a key wins. Earlier ones count as stored and then overwritten.
       const superseded = this.takeDeferred(({ row }) => keys.has(row.key));
-      const released = this.takeDeferred(({ row }) => keys.has(row.with ?? ''));
+      const released = this.takeDeferred(({ row }) => keys.has(row.owner ?? ''));
       await this.send(group);
       this.result.rows += superseded.length;
       this.lastLine = group.at(-1)?.number ?? 0;
@@ -158,11 +167,11 @@ class ImportRun {
   }
 
   private async send(lines: readonly ExportLine[]): Promise<void> {
-    const { existing, dryRun, signal, timeoutMs } = this.options;
+    const { onConflict, dryRun, signal, timeoutMs } = this.options;
     // Workers that would ignore one of these fields reject `missingOwner`, so the import fails safely.
     const needsCurrentWorker = lines.some(({ row }) => strictFields.some((name) => name in row));
     const target = targetOf('/v1/import', {
-      ...{ partial: 'true', existing, dryRun: dryRun === true ? 'true' : undefined },
+      ...{ partial: 'true', onConflict, dryRun: dryRun === true ? 'true' : undefined },
       missingOwner: needsCurrentWorker ? 'report' : undefined,
     });
     const body = lines.map(({ text }) => `${text}\n`).join('');
@@ -173,12 +182,20 @@ class ImportRun {
       rethrowUnsupported,
     );
     this.inFlight = [];
-    for (const name of ['rows', 'expired', 'conflicts', 'created', 'replaced', 'equal', 'kept'] as const)
+    for (const name of [
+      'rows',
+      'expired',
+      'conflicts',
+      'created',
+      'replaced',
+      'unchanged',
+      'skipped',
+    ] as const)
       this.result[name] += response[name] ?? 0;
-    const { some } = this.result;
-    for (const name of ['created', 'replaced', 'kept'] as const)
-      some[name] = [...some[name], ...(response.some?.[name] ?? [])].slice(0, samplesMax);
-    for (const line of (response.ownerlessLines ?? []).flatMap((number) => lines[number - 1] ?? []))
+    const { sampleKeys } = this.result;
+    for (const name of ['created', 'replaced', 'skipped'] as const)
+      sampleKeys[name] = [...sampleKeys[name], ...(response.sampleKeys?.[name] ?? [])].slice(0, samplesMax);
+    for (const line of (response.ownerMissingLines ?? []).flatMap((number) => lines[number - 1] ?? []))
       this.defer(line);
   }
 
@@ -201,8 +218,8 @@ class ImportRun {
   finish(): ImportResult {
     for (const line of this.deferred.values()) {
       // An owner with an expiry time can legitimately be gone.
-      const isSkipped = this.options.existing !== undefined || line.row.expiresAt !== undefined;
-      if (isSkipped) this.result.ownerless += 1;
+      const isSkipped = this.options.onConflict !== undefined || line.row.expiresAt !== undefined;
+      if (isSkipped) this.result.ownerMissing += 1;
       else this.markUnresolved(line);
     }
     if (this.unresolved === undefined) return this.result;

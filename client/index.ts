@@ -10,7 +10,7 @@ export type {
   ExpiryOptions,
   GetOptions,
   PutOptions,
-  Receipt,
+  WriteResult,
   UpdateOptions,
   WriteOptions,
 } from './collection.js';
@@ -29,7 +29,7 @@ export {
   InvalidValueError,
   KvorumError,
   LockLostError,
-  LockTakenError,
+  LockTimeoutError,
   OutOfBoundsError,
   UnavailableError,
   UnknownOutcomeError,
@@ -41,7 +41,7 @@ export { exportKeys } from './export-keys.js';
 export type { ExportOptions } from './export-keys.js';
 export type { Fetch } from './fetch.js';
 export { history, undo } from './history.js';
-export type { PastVersion, UndoOptions, Undone } from './history.js';
+export type { HistoryEntry, UndoOptions, UndoResult } from './history.js';
 export { explain, inspect, whoami } from './inspect.js';
 export type { Identity, InspectedEntry, InspectOptions, Placement } from './inspect.js';
 export { importKeys } from './import-keys.js';
@@ -52,9 +52,9 @@ export { withLock } from './lock.js';
 export type { Lock, LockOptions } from './lock.js';
 export { mirror } from './mirror.js';
 export type { Mirror, MirrorOptions } from './mirror.js';
-export { append, claim, release } from './queue.js';
+export { claim, enqueue, release } from './queue.js';
 export type {
-  AppendOptions,
+  EnqueueOptions,
   ClaimedJob,
   ClaimOptions,
   Released,
@@ -72,5 +72,5 @@ export { verifyExport } from './verify-export.js';
 export type { Difference, VerifyOptions, VerifyResult } from './verify-export.js';
 export { watch, watchKeys } from './watch.js';
 export type { Change, KeyChange, Watch, WatchKeysOptions, WatchOptions } from './watch.js';
-export { work } from './work.js';
-export type { FailedJob, Job, WorkOptions } from './work.js';
+export { consume } from './consume.js';
+export type { FailedJob, Job, ConsumeOptions } from './consume.js';

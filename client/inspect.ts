@@ -51,7 +51,7 @@ export async function inspect<Value>(
   { version: past, ...limits }: InspectOptions = {},
 ): Promise<InspectedEntry<Value> | undefined> {
   const store = storeOf(collection);
-  const which = past === undefined ? '&expires=true' : `&version=${encodeURIComponent(past)}`;
+  const which = past === undefined ? '&includeTtl=true' : `&version=${encodeURIComponent(past)}`;
   const call = { ...limits, method: 'GET', target: store.targetOf(key) + which } as const;
   // An earlier version must not lower the version that a session has seen.
   const reply = await (past === undefined ? store : store.transport).send(call);

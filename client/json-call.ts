@@ -2,16 +2,17 @@
 import { base64Of, bytesOfBase64 } from './base64.js';
 import type { Collection, WriteOptions } from './collection.js';
 import { InvalidRequestError } from './errors.js';
+import { upgradeResponse } from './legacy-names.js';
 import type { Reply } from './reply.js';
 import type { StoreCollection } from './store-collection.js';
 import type { Call } from './transport.js';
 
-/** An entry in JSON. Text is stored in `value`, and binary data in `base64`. */
+/** An entry in JSON. Text is stored in `value`, and binary data in `valueBase64`. */
 export interface Row {
   key: string;
   value?: string;
-  base64?: string;
-  type?: string;
+  valueBase64?: string;
+  contentType?: string;
   version?: string;
 }
 
@@ -70,6 +71,7 @@ export async function ask<Answer>(
   const body = lines ?? (content && JSON.stringify(content));
   const sent = body === undefined ? {} : { body, headers: { 'Content-Type': type } };
   await transport.send({ ...call, ...sent, read });
+  upgradeResponse(answer);
   return answer as Answer;
 }
 
@@ -103,14 +105,16 @@ function objectIn(body: Uint8Array): Record<string, unknown> {
   }
 }
 
-/** Encodes a value as the `value` or `base64` and `type` fields of a JSON row. */
+/** Encodes a value as the `value` or `valueBase64` and `contentType` fields of a JSON row. */
 export async function rowOf<Value>(
   store: StoreCollection<Value>,
   value: Value,
-): Promise<Pick<Row, 'value' | 'base64' | 'type'>> {
+): Promise<Pick<Row, 'value' | 'valueBase64' | 'contentType'>> {
   const encoded = await store.encoded(value);
-  const type = store.codec.contentType;
-  return typeof encoded === 'string' ? { value: encoded, type } : { base64: base64Of(encoded), type };
+  const { contentType } = store.codec;
+  return typeof encoded === 'string'
+    ? { value: encoded, contentType }
+    : { valueBase64: base64Of(encoded), contentType };
 }
 
 /** Decodes the value of a row. `key`, which includes the collection's prefix, is used in errors. */
@@ -119,13 +123,13 @@ export function valueIn<Value>(store: StoreCollection<Value>, row: Partial<Row>)
 }
 
 /** Returns the stored bytes of a row. */
-export function bytesIn({ value, base64 = '' }: Partial<Row>): Uint8Array {
-  return value === undefined ? bytesOfBase64(base64) : new TextEncoder().encode(value);
+export function bytesIn({ value, valueBase64 = '' }: Partial<Row>): Uint8Array {
+  return value === undefined ? bytesOfBase64(valueBase64) : new TextEncoder().encode(value);
 }
 
 /** Returns the JSON fields for the conditions and expiry options of a write in a batch or transaction. */
 export function optionFieldsOf(store: StoreCollection<unknown>, options: WriteOptions): WriteOptions {
-  const { ifAbsent, ifMatch, ttl, with: owner } = options;
+  const { ifAbsent, ifMatch, ttl, owner } = options;
   // `ifMatch: found?.version` for an absent key must not become an unconditional write.
   if ('ifMatch' in options && typeof ifMatch !== 'string') {
     throw new InvalidRequestError('ifMatch is no version', { ...notSent, code: 'malformed-header' });
@@ -134,6 +138,6 @@ export function optionFieldsOf(store: StoreCollection<unknown>, options: WriteOp
     ...(ifAbsent === true ? { ifAbsent } : {}),
     ...(ifMatch === undefined ? {} : { ifMatch }),
     ...(ttl === undefined ? {} : { ttl }),
-    ...(owner === undefined ? {} : { with: store.prefix + owner }),
+    ...(owner === undefined ? {} : { owner: store.prefix + owner }),
   };
 }

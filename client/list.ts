@@ -48,7 +48,7 @@ export type ListedRow = Row & { prefix?: string };
 
 interface Page {
   keys: ListedRow[];
-  after?: string;
+  nextAfter?: string;
 }
 
 /**
@@ -143,6 +143,6 @@ export async function* rowsOf(
     const target = targetOf('/v1/keys', { ...range, delimiter, values, after, limit: pageSize?.toString() });
     const page = await ask<Page>(store, { method: 'GET', target, field: 'keys', signal, timeoutMs });
     yield* page.keys;
-    ({ after } = page);
+    after = page.nextAfter;
   } while (after !== undefined);
 }

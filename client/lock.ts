@@ -5,7 +5,7 @@ import type { Collection } from './collection.js';
 import {
   ConflictError,
   KvorumError,
-  LockTakenError,
+  LockTimeoutError,
   UnavailableError,
   UnknownOutcomeError,
 } from './errors.js';
@@ -73,7 +73,7 @@ const waitSecondsMax = 20;
  * @param options - `ttl` in seconds (default 15), `waitMs` (default: the client's timeout), holder and abort
  *   signal.
  * @returns The result of `work`.
- * @throws {@link LockTakenError} if another client still holds the lock after `waitMs`.
+ * @throws {@link LockTimeoutError} if another client still holds the lock after `waitMs`.
  * @throws {@link LockLostError} if the lock was lost before `work` finished.
  * @throws Any error that `work` throws.
  * @example
@@ -113,7 +113,7 @@ async function take(locks: Collection<string>, key: string, options: LockOptions
       const leftMs = giveUpAt - performance.now();
       if (leftMs <= 0) {
         if (!(error instanceof ConflictError)) throw error;
-        throw new LockTakenError(`Another has the lock ${JSON.stringify(key)}`, error);
+        throw new LockTimeoutError(`Another has the lock ${JSON.stringify(key)}`, error);
       }
     }
     cursor = await gone(locks, key, { cursor, giveUpAt, signal });

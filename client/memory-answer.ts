@@ -47,10 +47,10 @@ export function numberIn(row: MemoryRow | undefined, { by, min, max }: Addition)
   const text = row === undefined ? '0' : new TextDecoder().decode(row.value);
   const number = /^-?\d{1,16}(?:\r?\n)?$/.test(text) ? Number(text) + by : NaN;
   if (!Number.isSafeInteger(number)) {
-    return problem(409, 'not-an-integer', 'The value is no whole number.');
+    return problem(409, 'not-an-integer', 'The value is not an integer.');
   }
   if (number < (min ?? -Infinity) || number > (max ?? Infinity)) {
-    return problem(409, 'out-of-bounds', 'The number would leave its bounds.');
+    return problem(409, 'out-of-bounds', 'The increment would exceed min or max.');
   }
   return number;
 }
@@ -61,11 +61,11 @@ export function valueAnswer({ value, contentType, version }: MemoryRow): MemoryA
 
 /** Returns the JSON fields of a row, except its key. */
 export function shown({ value, contentType, version }: MemoryRow): object {
-  const type = contentType === '' ? {} : { type: contentType };
+  const type = contentType === '' ? {} : { contentType };
   try {
     const text = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true }).decode(value);
     return { value: text, ...type, version };
   } catch {
-    return { base64: base64Of(value), ...type, version };
+    return { valueBase64: base64Of(value), ...type, version };
   }
 }

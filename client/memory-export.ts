@@ -9,7 +9,7 @@ import type { MemoryAnswer } from './memory-answer.js';
 import type { MemoryTable } from './memory-table.js';
 import { canOwn } from './memory-write.js';
 
-type Outcome = 'created' | 'replaced' | 'equal' | 'kept' | 'expired' | 'ownerless' | 'conflict';
+type Outcome = 'created' | 'replaced' | 'unchanged' | 'skipped' | 'expired' | 'ownerMissing' | 'conflict';
 
 const samplesMax = 10;
 
@@ -24,10 +24,10 @@ export function exportRows(table: MemoryTable, parameters: URLSearchParams): Mem
     const ttl = leftMs === Infinity || owner !== undefined ? undefined : Math.max(1, leftMs) / 1_000;
     const delayMs = row.delivery === undefined ? (row.heldUntil ?? 0) - performance.now() : 0;
     const notBefore = delayMs > 0 ? new Date(Date.now() + delayMs).toISOString() : undefined;
-    return [{ key, ...shown(row), ttl, expiresAt, notBefore, with: owner }];
+    return [{ key, ...shown(row), ttl, expiresAt, notBefore, owner }];
   });
   const omits = parameters.get('omitExpiring') === 'true';
-  const keys = all.filter((row) => !omits || (row.ttl ?? row.with) === undefined);
+  const keys = all.filter((row) => !omits || (row.ttl ?? row.owner) === undefined);
   return answerOf({ keys, omitted: all.length - keys.length });
 }
 
@@ -37,9 +37,9 @@ export async function importRows(
   parameters: URLSearchParams,
   { body = '' }: FetchInit,
 ): Promise<MemoryAnswer> {
-  const existing = parameters.get('existing');
+  const onConflict = parameters.get('onConflict');
   const isDryRun = parameters.get('dryRun') === 'true';
-  if (isDryRun && existing === null) return problem(400, 'malformed-query', 'dryRun requires existing.');
+  if (isDryRun && onConflict === null) return problem(400, 'malformed-query', 'dryRun requires onConflict.');
   const lines: ExportLine[] = [];
   try {
     for await (const line of readExport([body], true)) lines.push(line);
@@ -50,51 +50,56 @@ export async function importRows(
   const fault = lines.map(({ row }) => keyProblem(row.key)).find((found) => found !== undefined);
   if (fault !== undefined) return fault;
   const outcomes = new Map<ExportLine, Outcome>();
-  for (const line of lines) outcomes.set(line, importRow(table, line.row, existing, isDryRun));
+  for (const line of lines) outcomes.set(line, importRow(table, line.row, onConflict, isDryRun));
   const having = (outcome: Outcome) => lines.filter((line) => outcomes.get(line) === outcome);
   const lastLines = new Map(lines.map((line) => [line.row.key, line]));
-  for (const line of having('ownerless')) {
+  for (const line of having('ownerMissing')) {
     if (lastLines.get(line.row.key) !== line) outcomes.set(line, 'replaced');
-    else outcomes.set(line, importRow(table, line.row, existing, isDryRun));
+    else outcomes.set(line, importRow(table, line.row, onConflict, isDryRun));
   }
   const names = (outcome: Outcome) => having(outcome).map(({ row }) => row.key);
-  const [created, replaced, kept] = [names('created'), names('replaced'), names('kept')];
+  const [created, replaced, skipped] = [names('created'), names('replaced'), names('skipped')];
   const compared = {
-    ...{ created: created.length, replaced: replaced.length, kept: kept.length },
-    equal: having('equal').length,
-    some: {
+    ...{ created: created.length, replaced: replaced.length, skipped: skipped.length },
+    unchanged: having('unchanged').length,
+    sampleKeys: {
       created: created.slice(0, samplesMax),
       replaced: replaced.slice(0, samplesMax),
-      kept: kept.slice(0, samplesMax),
+      skipped: skipped.slice(0, samplesMax),
     },
   };
   return answerOf({
     rows: isDryRun ? 0 : created.length + replaced.length,
     expired: having('expired').length,
     conflicts: having('conflict').length,
-    ownerlessLines: having('ownerless').map(({ number }) => number),
-    ...(existing === null ? {} : compared),
+    ownerMissingLines: having('ownerMissing').map(({ number }) => number),
+    ...(onConflict === null ? {} : compared),
   });
 }
 
-function importRow(table: MemoryTable, row: ExportRow, existing: string | null, isDryRun: boolean): Outcome {
-  const { key, value: text, base64 = '', type: contentType = '', ttl = Infinity, expiresAt } = row;
+function importRow(
+  table: MemoryTable,
+  row: ExportRow,
+  onConflict: string | null,
+  isDryRun: boolean,
+): Outcome {
+  const { key, value: text, valueBase64 = '', contentType = '', ttl = Infinity, expiresAt } = row;
   const current = table.get(key);
   const ttlMs = ttl === 'keep' ? (current?.endsAt ?? Infinity) - performance.now() : ttl * 1_000;
   const leftMs = Math.min(ttlMs, expiresAt === undefined ? Infinity : Date.parse(expiresAt) - Date.now());
   if (leftMs <= 0) return 'expired';
   if (!isConditionMet(row, current?.version)) return 'conflict';
-  const owner = ttl === 'keep' ? current?.owner : row.with;
-  const value = bytesOf(text ?? bytesOfBase64(base64));
-  if (existing !== null && current !== undefined) {
+  const owner = ttl === 'keep' ? current?.owner : row.owner;
+  const value = bytesOf(text ?? bytesOfBase64(valueBase64));
+  if (onConflict !== null && current !== undefined) {
     const isEqual = current.contentType === contentType && current.value.join() === value.join();
-    if (existing === 'keep') return isEqual ? 'equal' : 'kept';
+    if (onConflict === 'skip') return isEqual ? 'unchanged' : 'skipped';
     const hasSameTtl = owner !== undefined || Number.isFinite(current.endsAt) === Number.isFinite(leftMs);
-    if (isEqual && current.owner === owner && hasSameTtl) return 'equal';
+    if (isEqual && current.owner === owner && hasSameTtl) return 'unchanged';
   }
   const outcome = current === undefined ? 'created' : 'replaced';
   if (isDryRun) return outcome;
-  if (owner !== undefined && !canOwn(table.get(owner))) return 'ownerless';
+  if (owner !== undefined && !canOwn(table.get(owner))) return 'ownerMissing';
   const version = table.nextVersion();
   const endsAt = owner === undefined ? performance.now() + leftMs : Infinity;
   const delayMs = row.notBefore === undefined ? 0 : Date.parse(row.notBefore) - Date.now();

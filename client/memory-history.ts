@@ -28,5 +28,5 @@ export function listVersions(table: MemoryTable, parameters: URLSearchParams): M
     };
   });
   const next = left[limit];
-  return answerOf({ key, versions, ...(next === undefined ? {} : { after: String(numberOf(next)) }) });
+  return answerOf({ key, versions, ...(next === undefined ? {} : { nextAfter: String(numberOf(next)) }) });
 }

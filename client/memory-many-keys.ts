@@ -18,8 +18,8 @@ type Answering = (
 
 interface Operation extends Partial<Addition>, MemoryWrite {
   value?: string;
-  base64?: string;
-  type?: string;
+  valueBase64?: string;
+  contentType?: string;
   delay?: number;
 }
 
@@ -69,9 +69,9 @@ function problemIn(operations: readonly Operation[]): MemoryAnswer | undefined {
 /** Returns whether a write meets its conditions. Its owner can be written by the same `transaction`. */
 function isWritable(table: MemoryTable, write: Operation, transaction: readonly Operation[] = []): boolean {
   if (unmetCondition(write, table.get(write.key)) !== undefined) return false;
-  if (write.with === undefined) return true;
-  const stored = table.get(write.with);
-  const written = transaction.find(({ key }) => key === write.with);
+  if (write.owner === undefined) return true;
+  const stored = table.get(write.owner);
+  const written = transaction.find(({ key }) => key === write.owner);
   return written === undefined
     ? canOwn(stored)
     : written.op !== 'delete' && canOwn(expiryAfter(written, stored));
@@ -121,7 +121,7 @@ function listKeys(table: MemoryTable, parameters: URLSearchParams, { method }: F
     if (row === undefined) return [];
     return [{ key, ...(text('values') === 'true' ? shown(row) : { version: row.version }) }];
   });
-  return answerOf({ keys: rows, ...(left.length > page.length ? { after: page.at(-1) } : {}) });
+  return answerOf({ keys: rows, ...(left.length > page.length ? { nextAfter: page.at(-1) } : {}) });
 }
 
 function transact(table: MemoryTable, _parameters: URLSearchParams, { body = '' }: FetchInit): MemoryAnswer {
@@ -168,10 +168,10 @@ function transact(table: MemoryTable, _parameters: URLSearchParams, { body = '' 
     const { op, key } = operation;
     if (op === 'delete') table.delete(key, version);
     else if (op === 'put') table.put(key, rowOf(operation, version, table.get(key)));
-    else if (op === 'append') storeJob(table, key, rowOf(operation, version), operation.delay ?? 0);
+    else if (op === 'enqueue') storeJob(table, key, rowOf(operation, version), operation.delay ?? 0);
     else table.put(key, rowOf({ ...operation, value: String(sums.next().value) }, version, table.get(key)));
   }
-  return answerOf({ version, numbers, rows });
+  return answerOf({ version, incrementResults: numbers, rows });
 }
 
 async function waitForChanges(
@@ -187,7 +187,7 @@ async function waitForChanges(
   for (;;) {
     const changes = table.since(since)?.filter(isWatched);
     if (changes === undefined)
-      return problem(410, 'history-compacted', 'The history does not reach back so far.');
+      return problem(410, 'history-compacted', 'The requested changes have been compacted.');
     const leftMs = giveUpAt - performance.now();
     if (changes.length > 0 || leftMs <= 0 || signal.aborted) {
       return answerOf({ changes: changes.map(told), cursor: String(table.position) });
@@ -201,10 +201,10 @@ function told({ row, ...change }: MemoryChange): object {
 }
 
 function rowOf(operation: Operation, version: string, before?: MemoryRow): MemoryRow {
-  const { op, value, base64 = '', type = '' } = operation;
+  const { op, value, valueBase64 = '', contentType: type = '' } = operation;
   const contentType = op === 'increment' ? (before?.contentType ?? '') : type;
   return {
-    value: bytesOf(value ?? bytesOfBase64(base64)),
+    value: bytesOf(value ?? bytesOfBase64(valueBase64)),
     contentType,
     version,
     ...expiryAfter(operation, before),

@@ -28,7 +28,7 @@ export function storeJob(table: MemoryTable, queue: string, row: MemoryRow, dela
   return key;
 }
 
-export function appendJob(
+export function enqueueJob(
   table: MemoryTable,
   queue: string,
   parameters: URLSearchParams,
@@ -107,9 +107,9 @@ export async function claimJob(
       const [version, attempt] = [table.nextVersion(), (row.attempts ?? 0) + 1];
       const claimed = { ...row, version, heldUntil: now + 1_000 * ttl, attempts: attempt, delivery };
       table.put(key, claimed);
-      const answer = answerOf({ key, ...shown(claimed), heldFor: ttl, attempt }, version);
+      const answer = answerOf({ key, ...shown(claimed), claimExpiresIn: ttl, attempt }, version);
       const waited = String((now - begunAt) / 1_000);
-      return { ...answer, headers: { ...answer.headers, 'kvorum-waited': waited } };
+      return { ...answer, headers: { ...answer.headers, 'kvorum-waited-seconds': waited } };
     }
     const leftMs = begunAt + 1_000 * number('wait', 0) - now;
     if (leftMs <= 0 || signal.aborted) return none;

@@ -7,7 +7,7 @@ import { pastValue } from './memory-history.js';
 import { manyKeys } from './memory-many-keys.js';
 import { answerOf, bytesOf, keyProblem, numberIn, problem, valueAnswer } from './memory-answer.js';
 import type { MemoryAnswer } from './memory-answer.js';
-import { appendJob, releaseJob } from './memory-queue.js';
+import { enqueueJob, releaseJob } from './memory-queue.js';
 import { MemoryTable } from './memory-table.js';
 import { canOwn, expiryAfter, expiryProblem, extend, unmetCondition } from './memory-write.js';
 import type { MemoryWrite } from './memory-write.js';
@@ -63,7 +63,7 @@ export class MemoryStore {
   private perform(url: URL, init: FetchInit): MemoryAnswer | Promise<MemoryAnswer> {
     const path = manyKeys[url.pathname];
     if (path !== undefined) return path(this.table, url.searchParams, init);
-    if (url.pathname !== '/v1/kv') return problem(404, 'unknown-path', 'There is nothing at this path.');
+    if (url.pathname !== '/v1/kv') return problem(404, 'unknown-path', 'Path not found.');
     const key = url.searchParams.get('key') ?? '';
     const fault = keyProblem(key);
     if (fault !== undefined) return fault;
@@ -76,7 +76,7 @@ export class MemoryStore {
     const row = this.table.get(key);
     if (row === undefined) return problem(404, 'key-not-found', 'There is no value under this key.');
     const answer = valueAnswer(row);
-    if (parameters.get('expires') !== 'true' || row.endsAt === Infinity) return answer;
+    if (parameters.get('includeTtl') !== 'true' || row.endsAt === Infinity) return answer;
     const seconds = ((row.endsAt - performance.now()) / 1_000).toFixed(3);
     return { ...answer, headers: { ...answer.headers, 'kvorum-expires-in': seconds } };
   }
@@ -105,8 +105,8 @@ export class MemoryStore {
       this.table.delete(key, version);
       return { status: 204, headers: { 'kvorum-version': version } };
     }
-    if (write.with !== undefined && !canOwn(this.table.get(write.with))) {
-      return problem(412, 'precondition-failed', 'The key that `with` names does not exist.');
+    if (write.owner !== undefined && !canOwn(this.table.get(write.owner))) {
+      return problem(412, 'precondition-failed', 'The key that `owner` names does not exist.');
     }
     this.table.put(key, {
       value,
@@ -117,11 +117,11 @@ export class MemoryStore {
     return { status: row === undefined ? 201 : 200, headers: { etag: `"${version}"` } };
   }
 
-  /** Performs a POST: an append, a release, a renewal or an increment. */
+  /** Performs a POST: an enqueue, a release, a renewal or an increment. */
   private change(write: MemoryWrite, parameters: URLSearchParams, init: FetchInit): MemoryAnswer {
     const { key } = write;
     const row = this.table.get(key);
-    if (parameters.has('append')) return appendJob(this.table, key, parameters, init);
+    if (parameters.has('enqueue')) return enqueueJob(this.table, key, parameters, init);
     if (parameters.has('release')) return releaseJob(this.table, key, parameters);
     if (write.op === 'renew' && row !== undefined) {
       return answerOf({ key, version: row.version, ...extend(row, Number(write.ttl)) }, row.version);
@@ -157,6 +157,6 @@ function writeOf(key: string, parameters: URLSearchParams, { method, headers }: 
     ifMatch: headers['If-Match']?.replaceAll('"', ''),
     ifAbsent: headers['If-None-Match'] !== undefined,
     ttl: ttl === undefined || ttl === 'keep' ? ttl : Number(ttl),
-    with: parameters.get('with') ?? undefined,
+    owner: parameters.get('owner') ?? undefined,
   };
 }

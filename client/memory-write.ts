@@ -11,7 +11,7 @@ export interface MemoryWrite {
   ifMatch?: string | undefined;
   ifAbsent?: boolean | undefined;
   ttl?: number | 'keep' | undefined;
-  with?: string | undefined;
+  owner?: string | undefined;
 }
 
 type Expiry = Pick<MemoryRow, 'endsAt' | 'owner'>;
@@ -25,9 +25,10 @@ const tagOf = (key: string) => /\{[^}]+\}/.exec(key)?.[0];
  * @param code - The error code, which depends on whether the options are in the query or in the body.
  */
 export function expiryProblem(write: MemoryWrite, code: string): MemoryAnswer | undefined {
-  const { op, key, ttl, with: owner, ifAbsent } = write;
-  if (ttl !== undefined && owner !== undefined) return problem(400, code, 'ttl and with exclude each other.');
-  if (owner === key) return problem(400, code, 'with must name another key.');
+  const { op, key, ttl, owner, ifAbsent } = write;
+  if (ttl !== undefined && owner !== undefined)
+    return problem(400, code, 'ttl and owner exclude each other.');
+  if (owner === key) return problem(400, code, 'owner must be another key.');
   if (owner !== undefined && (tagOf(key) === undefined || tagOf(owner) !== tagOf(key))) {
     const isQuery = code === 'malformed-query';
     return problem(
@@ -62,17 +63,17 @@ export function canOwn(owner: Expiry | undefined): boolean {
 }
 
 /** Returns the expiry of a key after a put or an increment. An increment sets a TTL only on a new key. */
-export function expiryAfter({ op, ttl, with: owner }: MemoryWrite, row: MemoryRow | undefined): Expiry {
+export function expiryAfter({ op, ttl, owner }: MemoryWrite, row: MemoryRow | undefined): Expiry {
   if (row !== undefined && (ttl === 'keep' || op === 'increment'))
     return { endsAt: row.endsAt, owner: row.owner };
   return { endsAt: typeof ttl === 'number' ? performance.now() + 1_000 * ttl : Infinity, owner };
 }
 
 /** Extends the claim or TTL of a row, and returns the remaining seconds. It never shortens either. */
-export function extend(row: MemoryRow, seconds: number): { expiresIn: number } | { heldFor: number } {
+export function extend(row: MemoryRow, seconds: number): { expiresIn: number } | { claimExpiresIn: number } {
   const now = performance.now();
   const field = row.delivery === undefined ? 'endsAt' : 'heldUntil';
   const left = Math.max(seconds, ((row[field] ?? now) - now) / 1_000);
   row[field] = now + 1_000 * left;
-  return field === 'endsAt' ? { expiresIn: left } : { heldFor: left };
+  return field === 'endsAt' ? { expiresIn: left } : { claimExpiresIn: left };
 }

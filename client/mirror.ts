@@ -75,7 +75,7 @@ async function follow<Value>(
   for await (const change of watch(collection, { ...options, initial: true })) {
     if (change.type === 'reset') {
       target = new MirrorMap();
-    } else if (change.type === 'live') {
+    } else if (change.type === 'synced') {
       for (const key of map.keys()) if (!target.has(key)) map.delete(key);
       for (const [key, value] of target) map.set(key, value);
       map.invalid = target.invalid;

@@ -3,7 +3,7 @@
  * ordinary key. A consumer claims a job for a limited time and completes it by deleting it.
  */
 import { acquire } from './acquire.js';
-import type { Collection, Entry, Receipt } from './collection.js';
+import type { Collection, Entry, WriteResult } from './collection.js';
 import { InvalidRequestError } from './errors.js';
 import type { Clocks } from './holding.js';
 import { storeOf, targetOf, valueIn } from './json-call.js';
@@ -12,8 +12,8 @@ import { clocksNow } from './keeping.js';
 import type { Reply } from './reply.js';
 import type { CallOptions } from './transport.js';
 
-/** Options for {@link append}. */
-export interface AppendOptions extends CallOptions {
+/** Options for {@link enqueue}. */
+export interface EnqueueOptions extends CallOptions {
   /** Seconds before the job can be claimed, at most 365 days. @defaultValue 0 */
   delay?: number | undefined;
 }
@@ -56,7 +56,7 @@ export interface ReleaseOptions extends CallOptions {
 }
 
 /** The result of {@link release}. */
-export interface Released extends Receipt {
+export interface Released extends WriteResult {
   /** Whether this was the last attempt. `key` is then the job's key in the dead-letter queue. */
   readonly deadLettered: boolean;
 }
@@ -83,16 +83,16 @@ export const maxClaimWaitMs = 20_000;
  * @throws {@link InvalidRequestError} if the queue has no tag, or `delay` is out of range.
  * @throws {@link UnknownOutcomeError} if the job may or may not have been added.
  * @example
- * await append(kv, '{mails}/', 'reminder for ada', { delay: 3600 });
+ * await enqueue(kv, '{mails}/', 'reminder for ada', { delay: 3600 });
  */
-export async function append<Value>(
+export async function enqueue<Value>(
   collection: Collection<Value>,
   queue: string,
   value: Value,
-  { delay = 0, ...limits }: AppendOptions = {},
-): Promise<Receipt> {
+  { delay = 0, ...limits }: EnqueueOptions = {},
+): Promise<WriteResult> {
   const store = storeOf(collection);
-  const target = `${store.targetOf(queue)}&append${delay === 0 ? '' : `&delay=${encodeURIComponent(delay)}`}`;
+  const target = `${store.targetOf(queue)}&enqueue${delay === 0 ? '' : `&delay=${encodeURIComponent(delay)}`}`;
   const headers = { 'Content-Type': store.codec.contentType };
   const body = await store.encoded(value);
   const reply = await store.transport.send({ ...limits, method: 'POST', target, headers, body });
@@ -148,7 +148,7 @@ export async function claim<Value>(
  */
 export async function release(
   collection: Collection<unknown>,
-  job: Receipt,
+  job: WriteResult,
   { delay, cancel = false, minAttempt, ...limits }: ReleaseOptions = {},
 ): Promise<Released> {
   if (cancel && delay !== undefined) {

@@ -1,5 +1,5 @@
 /** `renew`: TTL renewal for keys and job claims. */
-import type { Collection, Receipt } from './collection.js';
+import type { Collection, WriteResult } from './collection.js';
 import { storeOf } from './json-call.js';
 import type { CallOptions } from './transport.js';
 
@@ -28,7 +28,7 @@ export async function renew(
   key: string,
   seconds: number,
   { ifMatch, ...limits }: RenewOptions = {},
-): Promise<Receipt> {
+): Promise<WriteResult> {
   const store = storeOf(collection);
   const { version = '' } = await store.send({
     ...limits,

@@ -14,7 +14,7 @@ export interface Reply {
   retryAfterMs: number;
   /** How long the server waited before executing a blocking request. */
   waitedMs: number;
-  /** The remaining TTL in seconds, for a read with `expires=true` of a key that has one. */
+  /** The remaining TTL in seconds, for a read with `includeTtl=true` of a key that has one. */
   expiresIn?: number;
   /** Human-readable error description. */
   detail: string;
@@ -45,7 +45,7 @@ export function replyOf({ status, headers }: FetchReply, body: Uint8Array): Repl
     code: problem?.code ?? (succeeded && version !== undefined ? 'done' : 'unexpected-response'),
     applied: problem?.applied ?? (status >= 300 && status < 500 ? 'nothing' : 'unknown'),
     retryAfterMs: 1_000 * (Number(headers.get('retry-after')) || 0),
-    waitedMs: 1_000 * (Number(headers.get('kvorum-waited')) || 0),
+    waitedMs: 1_000 * (Number(headers.get('kvorum-waited-seconds')) || 0),
     detail: problem?.detail ?? 'This is no answer of a store.',
     requestId: headers.get('x-request-id') ?? undefined,
     version,

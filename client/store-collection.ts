@@ -7,7 +7,7 @@ import type {
   Entry,
   GetOptions,
   PutOptions,
-  Receipt,
+  WriteResult,
   UpdateOptions,
 } from './collection.js';
 import { ConflictError, InvalidRequestError, InvalidValueError, KvorumError } from './errors.js';
@@ -29,11 +29,11 @@ export class StoreCollection<Value> implements Collection<Value> {
 
   async get(key: string, options: GetOptions = {}): Promise<Entry<Value> | undefined> {
     const named = this.targetOf(key);
-    const { version: past, consistency, atLeast, ...limits } = options;
+    const { version: past, consistency, minVersion, ...limits } = options;
     const isPast = past !== undefined;
     const which = isPast
       ? `&version=${encodeURIComponent(past)}`
-      : this.freshnessOf(named, { consistency, atLeast });
+      : this.freshnessOf(named, { consistency, minVersion });
     const call = { ...limits, method: 'GET', target: named + which } as const;
     // Reading an earlier version must not update the session.
     const { status, version = '', body } = await (isPast ? this.transport : this).send(call);
@@ -41,7 +41,7 @@ export class StoreCollection<Value> implements Collection<Value> {
     return { key, value: await this.decoded(body, key), version };
   }
 
-  async put(key: string, value: Value, options: PutOptions = {}): Promise<Receipt> {
+  async put(key: string, value: Value, options: PutOptions = {}): Promise<WriteResult> {
     const call = this.writeCall('PUT', key, options);
     call.body = await this.encoded(value);
     call.headers = { ...call.headers, 'Content-Type': this.codec.contentType };
@@ -49,7 +49,7 @@ export class StoreCollection<Value> implements Collection<Value> {
     return { key, version };
   }
 
-  async delete(key: string, options: DeleteOptions = {}): Promise<Receipt | undefined> {
+  async delete(key: string, options: DeleteOptions = {}): Promise<WriteResult | undefined> {
     const call = this.writeCall('DELETE', key, options);
     const { status, version = '' } = await this.send(call);
     if (status === 404) return undefined;
@@ -59,7 +59,7 @@ export class StoreCollection<Value> implements Collection<Value> {
   async update(
     key: string,
     change: (value: Value | undefined) => Value | undefined | Promise<Value | undefined>,
-    { signal, timeoutMs = this.transport.options.timeoutMs, ttl, with: owner }: UpdateOptions = {},
+    { signal, timeoutMs = this.transport.options.timeoutMs, ttl, owner }: UpdateOptions = {},
   ): Promise<Entry<Value> | undefined> {
     const remainingMs = timeLeft(timeoutMs, false);
     for (;;) {
@@ -69,7 +69,7 @@ export class StoreCollection<Value> implements Collection<Value> {
       if (value === undefined) return found;
       const condition = found === undefined ? { ifAbsent: true } : { ifMatch: found.version };
       const isKept = found !== undefined && ttl === undefined && owner === undefined;
-      const expiry = isKept ? ({ ttl: 'keep' } as const) : { ttl, with: owner };
+      const expiry = isKept ? ({ ttl: 'keep' } as const) : { ttl, owner };
       try {
         const { version } = await this.put(key, value, { ...limits(), ...condition, ...expiry });
         return { key, value, version };
@@ -114,21 +114,21 @@ export class StoreCollection<Value> implements Collection<Value> {
   }
 
   /** Returns the query parameters that determine which replicas may serve a read. */
-  private freshnessOf(key: string, { consistency, atLeast }: GetOptions): string {
+  private freshnessOf(key: string, { consistency, minVersion }: GetOptions): string {
     const known = this.memory?.versionOf(key);
     if (consistency === 'linearizable' || known === '') return '';
-    const isAhead = known === undefined || (atLeast !== undefined && isNewer(atLeast, known));
-    const version = isAhead ? atLeast : known;
+    const isAhead = known === undefined || (minVersion !== undefined && isNewer(minVersion, known));
+    const version = isAhead ? minVersion : known;
     const isEventual = consistency === 'eventual' || (this.memory !== undefined && version === undefined);
     return (
-      (version === undefined ? '' : `&atLeast=${encodeURIComponent(version)}`) +
+      (version === undefined ? '' : `&minVersion=${encodeURIComponent(version)}`) +
       (isEventual ? '&consistency=eventual' : '')
     );
   }
 
   /** Returns the request for a put or delete, without its body. */
   writeCall(method: 'PUT' | 'DELETE', key: string, options: PutOptions): Call {
-    const { ifAbsent, ifMatch, ttl, with: owner, ...limits } = options;
+    const { ifAbsent, ifMatch, ttl, owner, ...limits } = options;
     // `ifMatch: found?.version` for an absent key must not become an unconditional write.
     if ('ifMatch' in options && typeof ifMatch !== 'string') {
       throw new InvalidRequestError('ifMatch is no version', notSent('malformed-header'));
@@ -137,7 +137,7 @@ export class StoreCollection<Value> implements Collection<Value> {
     if (ifMatch !== undefined) headers['If-Match'] = `"${ifMatch}"`;
     if (ifAbsent === true) headers['If-None-Match'] = '*';
     const end = ttl === undefined ? '' : `&ttl=${ttl}`;
-    const tie = owner === undefined ? '' : `&with=${encodeURIComponent(this.prefix + owner)}`;
+    const tie = owner === undefined ? '' : `&owner=${encodeURIComponent(this.prefix + owner)}`;
     const target = this.targetOf(key) + end + tie;
     return { ...limits, method, target, headers, namesVersion: ifMatch !== undefined };
   }

@@ -29,7 +29,7 @@ export interface Transaction<Value> {
   get(key: string): Promise<Entry<Value> | undefined>;
   /**
    * Writes a key on commit. As with {@link Collection.put}, the key becomes permanent unless `options` has
-   * `ttl` or `with`. Pass `{ ttl: 'keep' }` to preserve its expiry.
+   * `ttl` or `owner`. Pass `{ ttl: 'keep' }` to preserve its expiry.
    *
    * @param key - The key to write.
    * @param value - The new value.
@@ -69,9 +69,9 @@ export interface Transaction<Value> {
    * @param options - `delay` is the number of seconds before the job can be claimed. Defaults to 0.
    * @throws {@link InvalidRequestError} if `queue` is not a well-formed string.
    * @example
-   * t.append('{order-7}/mails/', 'receipt');
+   * t.enqueue('{order-7}/mails/', 'receipt');
    */
-  append(queue: string, value: Value, options?: { delay?: number | undefined }): void;
+  enqueue(queue: string, value: Value, options?: { delay?: number | undefined }): void;
 }
 
 interface CounterOptions {
@@ -81,7 +81,7 @@ interface CounterOptions {
 }
 
 interface Write<Value> extends WriteOptions {
-  op: 'put' | 'delete' | 'increment' | 'append';
+  op: 'put' | 'delete' | 'increment' | 'enqueue';
   key: string;
   value?: Value;
   delay?: number | undefined;
@@ -203,9 +203,9 @@ class Attempt<Value> implements Transaction<Value> {
     this.write({ op: 'increment', key, by, ...options });
   }
 
-  append(queue: string, value: Value, { delay }: { delay?: number | undefined } = {}): void {
+  enqueue(queue: string, value: Value, { delay }: { delay?: number | undefined } = {}): void {
     this.store.targetOf(queue);
-    this.appends.push({ op: 'append', key: queue, value, delay });
+    this.appends.push({ op: 'enqueue', key: queue, value, delay });
   }
 
   private write(write: Write<Value>): void {
@@ -236,7 +236,7 @@ class Attempt<Value> implements Transaction<Value> {
     if (writes.size + appends.length === 0) return this.validateReads();
     const operations = [];
     for (const { value, ...write } of [...writes.values(), ...appends]) {
-      const hasValue = write.op === 'put' || write.op === 'append';
+      const hasValue = write.op === 'put' || write.op === 'enqueue';
       const row = hasValue ? await rowOf(store, value as Value) : {};
       operations.push({ ...write, key: store.prefix + write.key, ...row });
     }

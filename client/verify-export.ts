@@ -100,7 +100,7 @@ async function* findDifferences(
       if (row === undefined) continue;
       if (found.status === tooLarge && index > 1) again.push(row);
       else if (!isEqual(row, found)) yield [row, found.status === absent ? 'absent' : 'different'];
-      else if (typeof row.ttl === 'number' || 'expiresAt' in row || 'with' in row) expiring.push(row);
+      else if (typeof row.ttl === 'number' || 'expiresAt' in row || 'owner' in row) expiring.push(row);
     }
     left = again;
   }
@@ -113,19 +113,19 @@ async function* findDifferences(
 
 function isEqual(row: ExportRow, found: ResultRow): boolean {
   if (row.deleted === true || found.status === absent) return row.deleted === true && found.status === absent;
-  if (found.status === tooLarge || (row.type ?? '') !== (found.type ?? '')) return false;
+  if (found.status === tooLarge || (row.contentType ?? '') !== (found.contentType ?? '')) return false;
   if (row.value !== undefined && found.value !== undefined) return row.value === found.value;
   const [expected, actual] = [bytesOf(row), bytesOf(found)];
   return expected.length === actual.length && expected.every((byte, at) => byte === actual[at]);
 }
 
-function bytesOf({ value, base64 = '' }: Pick<ExportRow, 'value' | 'base64'>): Uint8Array {
-  return value === undefined ? bytesOfBase64(base64) : new TextEncoder().encode(value);
+function bytesOf({ value, valueBase64 = '' }: Pick<ExportRow, 'value' | 'valueBase64'>): Uint8Array {
+  return value === undefined ? bytesOfBase64(valueBase64) : new TextEncoder().encode(value);
 }
 
 async function isPermanent(
   store: StoreCollection<unknown>,
-  { key, with: owner }: ExportRow,
+  { key, owner }: ExportRow,
   limits: CallOptions,
 ): Promise<boolean> {
   if (owner !== undefined) {
@@ -137,9 +137,9 @@ async function isPermanent(
       target,
       field: 'keys',
     });
-    return keys.some((found) => found.key === key && found.with === undefined && found.ttl === undefined);
+    return keys.some((found) => found.key === key && found.owner === undefined && found.ttl === undefined);
   }
-  const target = targetOf('/v1/kv', { key, expires: 'true' });
+  const target = targetOf('/v1/kv', { key, includeTtl: 'true' });
   const reply = await store.transport.send({ ...limits, method: 'GET', target });
   return reply.status !== absent && reply.expiresIn === undefined;
 }

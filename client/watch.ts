@@ -25,7 +25,7 @@ export type Change<Value> =
   /** The key was set to a value that the collection's codec rejects. The watch continues. */
   | { type: 'invalid'; key: string; version: string; error: InvalidValueError }
   /** With `initial`: all existing keys have been delivered. */
-  | { type: 'live' }
+  | { type: 'synced' }
   /** With `initial`: the history was compacted. Discard all state; the existing keys are delivered again. */
   | { type: 'reset' };
 
@@ -56,7 +56,7 @@ interface WatchLimits {
 export interface WatchOptions extends WatchLimits {
   /** Watches only keys with this prefix. Events include the prefix in their key. */
   prefix?: string | undefined;
-  /** Delivers the existing keys as `put` events first, followed by `live`. */
+  /** Delivers the existing keys as `put` events first, followed by `synced`. */
   initial?: boolean | undefined;
 }
 
@@ -117,7 +117,7 @@ export function watch<Value>(
           listed.set(row.key, row.version ?? '');
           yield await decodedChange(store, row);
         }
-        yield { type: 'live' };
+        yield { type: 'synced' };
       }
       try {
         for await (const row of changesSince(store, query, cursor, limits)) {

@@ -3,20 +3,20 @@
  * Enqueues its command-line arguments as jobs, or consumes jobs if there are no arguments.
  */
 import { setTimeout as pause } from 'node:timers/promises';
-import { append, connect, work } from '@kvorum/client';
+import { enqueue, connect, consume } from '@kvorum/client';
 import type { Job } from '@kvorum/client';
 
 const kv = connect();
 const queue = '{mails}/';
 const mails = process.argv.slice(2);
 
-for (const mail of mails) await append(kv, queue, mail);
+for (const mail of mails) await enqueue(kv, queue, mail);
 
 if (mails.length === 0) {
   // On SIGTERM, stop claiming jobs and finish those in progress.
   const ending = new AbortController();
   process.once('SIGTERM', () => ending.abort());
-  await work(kv, queue, send, { concurrency: 4, ttl: 10, signal: ending.signal });
+  await consume(kv, queue, send, { concurrency: 4, ttl: 10, signal: ending.signal });
 }
 
 /**

@@ -151,13 +151,18 @@ function restoreError(output: string): string | undefined {
  * which may have expired.
  */
 async function compare(url: string, { rows }: KeyPart): Promise<number> {
-  const lasting = rows.filter((row) => row.ttl === undefined && row.with === undefined);
+  const lasting = rows.filter((row) => row.ttl === undefined && row.owner === undefined);
   if (lasting.length === 0) return 0;
   const body = lasting.map((row) => `${JSON.stringify(row)}\n`).join('');
-  const reply = await ask(`${url}/v1/import?partial=true&existing=keep&dryRun=true`, 'POST', body);
-  const { equal, some } = JSON.parse(reply) as { equal: number; some: Record<string, string[]> };
-  if (equal === lasting.length) return equal;
-  const wrong = [...(some.created ?? []), ...(some.kept ?? [])].map((key) => JSON.stringify(key));
+  const reply = await ask(`${url}/v1/import?partial=true&onConflict=skip&dryRun=true`, 'POST', body);
+  const { unchanged, sampleKeys } = JSON.parse(reply) as {
+    unchanged: number;
+    sampleKeys: Record<string, string[]>;
+  };
+  if (unchanged === lasting.length) return unchanged;
+  const wrong = [...(sampleKeys.created ?? []), ...(sampleKeys.skipped ?? [])].map((key) =>
+    JSON.stringify(key),
+  );
   throw new NotRestored(`After the restore keys are missing or different, such as ${wrong.join(', ')}.`);
 }
 

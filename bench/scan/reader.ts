@@ -41,7 +41,7 @@ const targets = {
 let after = '';
 while (performance.now() < endAt) {
   const tail = await ask(targets[kind as keyof typeof targets](after));
-  after = /"after":"([^"]*)"\}\s*$/.exec(tail)?.[1] ?? '';
+  after = /"nextAfter":"([^"]*)"\}\s*$/.exec(tail)?.[1] ?? '';
   said.calls += 1;
 }
 console.log(JSON.stringify(said));

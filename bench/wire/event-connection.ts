@@ -3,7 +3,7 @@ import { connect } from 'node:net';
 import type { Socket } from 'node:net';
 import { receiveBytes } from '../../platform/socket-bytes.js';
 
-const isLive = 'event: live\n';
+const isLive = 'event: synced\n';
 const isChange = 'event: put\n';
 
 export class EventConnection {
@@ -18,7 +18,7 @@ export class EventConnection {
     receiveBytes(socket, (bytes) => this.take(bytes.toString('latin1')));
   }
 
-  /** Opens a watch stream. Resolves on the `live` event, after which every change is delivered. */
+  /** Opens a watch stream. Resolves on the `synced` event, after which every change is delivered. */
   static open(url: URL, target: string, told: (events: number) => void): Promise<EventConnection> {
     return new Promise((resolve, reject) => {
       const socket = connect(Number(url.port), url.hostname);

@@ -1,6 +1,6 @@
 /** The `history` and `undo` commands. */
 import { history as versionsOf, KvorumError, undo as takeBack } from '../../client/index.js';
-import type { Undone } from '../../client/index.js';
+import type { UndoResult } from '../../client/index.js';
 import { archivedVersions, isOlder, putBack } from '../archived-versions.js';
 import type { ArchiveOptions } from '../archived-versions.js';
 import { UsageError } from '../exit-codes.js';
@@ -56,9 +56,9 @@ export async function undo(key: string, options: UndoCommandOptions): Promise<En
   return 'done';
 }
 
-async function takeBackFrom(key: string, options: UndoCommandOptions): Promise<Undone> {
+async function takeBackFrom(key: string, options: UndoCommandOptions): Promise<UndoResult> {
   const { to, archive } = options;
-  const expiry = { ttl: options.ttl === undefined ? undefined : options.ttl / 1_000, with: options.with };
+  const expiry = { ttl: options.ttl === undefined ? undefined : options.ttl / 1_000, owner: options.with };
   try {
     return await takeBack(storeOf(options), key, { to, ...expiry });
   } catch (error) {

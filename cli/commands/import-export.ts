@@ -48,11 +48,11 @@ export async function runImport(name: string, options: ImportCommandOptions): Pr
 }
 
 async function reportImport(result: ImportResult, options: StoreOptions): Promise<void> {
-  const { rows, expired, ownerless, conflicts } = result;
-  if (options.output === 'json') return writeJson({ rows, expired, ownerless, conflicts });
+  const { rows, expired, ownerMissing, conflicts } = result;
+  if (options.output === 'json') return writeJson({ rows, expired, ownerMissing, conflicts });
   say(`${rows} rows are stored`);
   if (expired > 0) say(`${expired} rows were skipped because they have expired`);
-  if (ownerless > 0) say(`${ownerless} dependent rows were skipped because their owner does not exist`);
+  if (ownerMissing > 0) say(`${ownerMissing} dependent rows were skipped because their owner does not exist`);
   if (conflicts > 0) say(`${conflicts} rows were skipped because their condition did not hold`);
 }
 

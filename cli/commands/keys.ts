@@ -53,7 +53,7 @@ export async function put(
   const checked = argumentText(key);
   const { bytes, contentType } = await readValue(source);
   const ttl = typeof options.ttl === 'number' ? options.ttl / 1_000 : options.ttl;
-  const condition = { ttl, with: options.with, ...(ifMatch === undefined ? { ifAbsent } : { ifMatch }) };
+  const condition = { ttl, owner: options.with, ...(ifMatch === undefined ? { ifAbsent } : { ifMatch }) };
   const store = storeOf(options, type ?? contentType);
   const receipt = await writing(() => store.put(checked, bytes, condition));
   if (options.output === 'json') await writeJson(receipt);

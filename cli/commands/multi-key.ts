@@ -56,7 +56,7 @@ export async function txn(file: string, options: StoreOptions): Promise<Ending> 
 
 async function contentOf(file: string): Promise<string> {
   const bytes = await buffer(readInput(file));
-  if (!isUtf8(bytes)) throw new UsageError(`${file} is not valid UTF-8; use base64 for binary values`);
+  if (!isUtf8(bytes)) throw new UsageError(`${file} is not valid UTF-8; use valueBase64 for binary values`);
   return new TextDecoder().decode(bytes);
 }
 

@@ -98,7 +98,7 @@ async function append(queue: string, source: string | undefined, options: Append
   const { bytes, contentType } = await readValue(source);
   const store = storeOf(options, options.type ?? contentType);
   const receipt = await writing(() =>
-    client.append(store, checked, bytes, { delay: seconds(options.delay) }),
+    client.enqueue(store, checked, bytes, { delay: seconds(options.delay) }),
   );
   if (options.output === 'json') await writeJson(receipt);
   else await writeData(`${receipt.key}\n`);
@@ -149,7 +149,7 @@ async function work(queue: string, command: readonly string[], options: WorkOpti
       stopping.abort();
     } else say(message);
   };
-  await client.work(store, argumentText(queue), perform, {
+  await client.consume(store, argumentText(queue), perform, {
     ttl: seconds(options.ttl),
     maxAttempts: options.maxAttempts,
     retryAfter: seconds(options.retryAfter),

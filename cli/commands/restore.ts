@@ -76,8 +76,8 @@ async function placeOf(options: RestoreKeysOptions): Promise<string> {
 
 class KeyRestore {
   private readonly total: Imported & { ended: number } = {
-    ...{ created: 0, replaced: 0, equal: 0, kept: 0, ownerless: 0, ended: 0 },
-    some: { created: [], replaced: [], kept: [] },
+    ...{ created: 0, replaced: 0, unchanged: 0, skipped: 0, ownerMissing: 0, ended: 0 },
+    sampleKeys: { created: [], replaced: [], skipped: [] },
   };
 
   private readonly into: Collection<unknown>;
@@ -135,7 +135,7 @@ class KeyRestore {
     try {
       return await importKeys(this.into, lines, {
         partial: true,
-        existing,
+        onConflict: existing === 'keep' ? 'skip' : 'overwrite',
         dryRun,
         timeoutMs: this.timeoutMs,
       });
@@ -146,17 +146,18 @@ class KeyRestore {
 
   private add(imported: Imported): void {
     const { total } = this;
-    for (const fate of ['created', 'replaced', 'equal', 'kept', 'ownerless'] as const)
+    for (const fate of ['created', 'replaced', 'unchanged', 'skipped', 'ownerMissing'] as const)
       total[fate] += imported[fate];
-    for (const fate of ['created', 'replaced', 'kept'] as const)
-      total.some[fate] = [...total.some[fate], ...imported.some[fate]].slice(0, namedMax);
+    for (const fate of ['created', 'replaced', 'skipped'] as const)
+      total.sampleKeys[fate] = [...total.sampleKeys[fate], ...imported.sampleKeys[fate]].slice(0, namedMax);
   }
 
   private tell(prefix: string): Ending {
-    const { some, ...counts } = this.total;
+    const { sampleKeys: some, unchanged, skipped, ownerMissing, ...others } = this.total;
+    const counts = { ...others, equal: unchanged, kept: skipped, ownerless: ownerMissing };
     const { dryRun = false, existing } = this.options;
     const changed = [...some.created, ...some.replaced];
-    const texts = restoredTexts(counts, { changed, kept: some.kept }, dryRun);
+    const texts = restoredTexts(counts, { changed, kept: some.skipped }, dryRun);
     for (const text of texts) say(text);
     if (counts.kept > 0 && existing === 'keep') say('--existing replace gives them the old value');
     if (texts.length > 0) return 'done';

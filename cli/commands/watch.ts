@@ -33,7 +33,7 @@ export async function watch(
   for await (const change of changesOf(storeOf(options), { ...wanted, timeoutMs })) {
     await folder?.take(change);
     if (command.length === 0 && (folder === undefined || output === 'json')) await tell(change, output);
-    if (change.type === 'live') isLive = true;
+    if (change.type === 'synced') isLive = true;
     if (change.type === 'reset') isLive = false;
     // Run the command once after the initial state, and then once per change.
     if (command.length > 0 && isLive) await run(command, change);

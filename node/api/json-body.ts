@@ -11,7 +11,7 @@ const depthMax = 4;
 export function parseJson(body: Uint8Array): unknown {
   const bytes = Buffer.from(body.buffer, body.byteOffset, body.length);
   if (!isUtf8(bytes))
-    throw malformedBody(invalidFieldOf(bytes), 'it is not valid UTF-8; send binary values as base64');
+    throw malformedBody(invalidFieldOf(bytes), 'it is not valid UTF-8; send binary values as valueBase64');
   try {
     return JSON.parse(bytes.toString('utf8'));
   } catch (error) {

@@ -9,6 +9,7 @@
  */
 import { Buffer, isUtf8 } from 'node:buffer';
 import { KvorumError } from '../../core/errors.js';
+import { legacyParameters } from '../service/legacy-names.js';
 
 export const kvPrefix = '/v1/kv/';
 
@@ -126,12 +127,17 @@ export function parseQueryLists(query: string, known: readonly string[]): Readon
   for (const part of query.split('&')) {
     if (part === '') continue;
     const equals = part.indexOf('=');
-    const name = decodeComponent(equals < 0 ? part : part.slice(0, equals));
+    let name = decodeComponent(equals < 0 ? part : part.slice(0, equals));
+    let value = equals < 0 ? '' : decodeComponent(part.slice(equals + 1));
     if (!known.includes(name)) {
-      unknown.push(name);
-      continue;
+      const renamed = legacyParameters.get(name);
+      if (renamed === undefined || !known.includes(renamed.name)) {
+        unknown.push(name);
+        continue;
+      }
+      name = renamed.name;
+      value = renamed.values?.get(value) ?? value;
     }
-    const value = equals < 0 ? '' : decodeComponent(part.slice(equals + 1));
     const values = parameters.get(name);
     if (values === undefined) parameters.set(name, [value]);
     else values.push(value);

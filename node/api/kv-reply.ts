@@ -29,7 +29,7 @@ const errorCodes: Record<NotAppliedReason, ErrorCode> = {
 
 /** Explains the failed preconditions that a request does not state explicitly. */
 export const causeTexts: Record<NonNullable<PreconditionFailed['cause']>, string> = {
-  noOwner: 'the key that `with` names does not exist, or one of the two keys depends on a third',
+  noOwner: 'the key that `owner` names does not exist, or one of the two keys depends on a third',
   nothingToKeep: 'ttl=keep requires an existing key, but the key does not exist or has expired',
   nothingToRenew: 'the key has no TTL or claim that can be renewed',
 };
@@ -60,9 +60,10 @@ function tagHeaders(version: Version | null): string[] {
   return version === null ? [] : ['ETag', `"${formatVersion(version)}"`];
 }
 
-/** Adds the `Kvorum-Waited` header to the response to a request that could wait. */
+/** Adds the `Kvorum-Waited-Seconds` header to the response to a request that could wait. */
 export function withWaited(reply: Reply, waitedMs: number | undefined): Reply {
-  if (waitedMs !== undefined) reply.headers.push('Kvorum-Waited', (Math.floor(waitedMs) / 1_000).toFixed(3));
+  if (waitedMs !== undefined)
+    reply.headers.push('Kvorum-Waited-Seconds', (Math.floor(waitedMs) / 1_000).toFixed(3));
   return reply;
 }
 
@@ -105,10 +106,10 @@ export function receipt(key: Uint8Array, result: Applied, encodedKey = ''): Repl
   const { version, partition, acks, expiresInMs, heldForMs } = result;
   const text = formatVersion(version);
   const expiresIn = expiresInMs === undefined ? '' : `,"expiresIn":${expiresInMs / 1_000}`;
-  const heldFor = heldForMs === undefined ? '' : `,"heldFor":${heldForMs / 1_000}`;
+  const claimExpiresIn = heldForMs === undefined ? '' : `,"claimExpiresIn":${heldForMs / 1_000}`;
   const body =
     `{"key":${keyJson},"version":"${text}","partition":${partition},` +
-    `"epoch":${version.epoch},"acks":${acks}${expiresIn}${heldFor}}\n`;
+    `"epoch":${version.epoch},"acks":${acks}${expiresIn}${claimExpiresIn}}\n`;
   return {
     status: result.created ? 201 : 200,
     headers: result.replayed ? ['Idempotency-Replayed', 'true'] : [],
@@ -117,7 +118,7 @@ export function receipt(key: Uint8Array, result: Applied, encodedKey = ''): Repl
   };
 }
 
-/** The response contains the version of the deletion, which a later read can pass as `atLeast`. */
+/** The response contains the version of the deletion, which a later read can pass as `minVersion`. */
 function deleted(result: Applied): Reply {
   const headers = ['Kvorum-Version', formatVersion(result.version)];
   if (result.replayed) headers.push('Idempotency-Replayed', 'true');

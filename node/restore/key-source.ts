@@ -87,7 +87,7 @@ export class KeySource {
         let length = 0;
         for (const row of returnedRows(source, wanted)) {
           rows.push(row);
-          length += row.key.length + (row.value ?? row.base64 ?? '').length;
+          length += row.key.length + (row.value ?? row.valueBase64 ?? '').length;
           if (rows.length < rowsMax && length < lengthMax) continue;
           yield { rows, done: index, ended };
           [rows, length, ended] = [[], 0, 0];

@@ -57,7 +57,7 @@ export function* returnedRows(
   if (!hasTied) return;
   for (const row of source.rows(range)) {
     const owner = deadlineOf(row)?.owner;
-    if (owner !== undefined) yield { ...rowOf(row), with: Buffer.from(owner, 'latin1').toString('utf8') };
+    if (owner !== undefined) yield { ...rowOf(row), owner: Buffer.from(owner, 'latin1').toString('utf8') };
   }
 }
 
@@ -79,6 +79,6 @@ function readDeadlines(
 }
 
 function formatRow({ key, value, contentType }: StoredRow): ReturnedRow {
-  const type = contentType === '' ? {} : { type: contentType };
+  const type = contentType === '' ? {} : { contentType };
   return { key: Buffer.from(key).toString('utf8'), ...valueFields(value), ...type };
 }

@@ -1,12 +1,12 @@
 /**
  * The one form that keys and values have in every JSON body, of requests and of replies. Text stands there as
- * text; bytes that are not UTF-8 as `base64` instead of `value`.
+ * text; bytes that are not UTF-8 as `valueBase64` instead of `value`.
  */
 import { Buffer, isUtf8 } from 'node:buffer';
 import { KvorumError } from '../../core/errors.js';
 import type { Limits } from '../../core/limits.js';
 
-export type ValueFields = { value: string } | { base64: string };
+export type ValueFields = { value: string } | { valueBase64: string };
 
 const base64Text = /^[A-Za-z0-9+/]*={0,2}$/;
 const mediaType = /^[!#$%&'*+.^_`|~\w-]+\/[!#$%&'*+.^_`|~\w-]+ *(?:;[\x20-\x7e]*)?$/;
@@ -14,7 +14,7 @@ const textLengthMax = 255;
 
 export function valueFields(bytes: Uint8Array): ValueFields {
   const buffer = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
-  return isUtf8(bytes) ? { value: buffer.toString('utf8') } : { base64: buffer.toString('base64') };
+  return isUtf8(bytes) ? { value: buffer.toString('utf8') } : { valueBase64: buffer.toString('base64') };
 }
 
 /** In seconds; nothing if the key does not end by itself, or that is not known. */
@@ -42,13 +42,13 @@ export function keyIn(row: Readonly<Record<string, unknown>>, where: string, max
 }
 
 export function valueIn(
-  { value, base64 }: Readonly<Record<string, unknown>>,
+  { value, valueBase64 }: Readonly<Record<string, unknown>>,
   where: string,
   limits: Limits,
 ): Buffer {
-  if ((value === undefined) === (base64 === undefined))
-    throw malformedBody(where, 'it has either a value, which is text, or base64');
-  const bytes = value === undefined ? bytesOfBase64(base64, where) : textBytes(value, 'value', where);
+  if ((value === undefined) === (valueBase64 === undefined))
+    throw malformedBody(where, 'specify exactly one of value and valueBase64');
+  const bytes = value === undefined ? bytesOfBase64(valueBase64, where) : textBytes(value, 'value', where);
   if (bytes.length > limits.maxValueBytes)
     throw new KvorumError(
       'value-too-large',
@@ -58,10 +58,10 @@ export function valueIn(
 }
 
 /** '' if the row has none. */
-export function typeIn({ type }: Readonly<Record<string, unknown>>, where: string): string {
+export function typeIn({ contentType: type }: Readonly<Record<string, unknown>>, where: string): string {
   if (type === undefined || type === '') return '';
   if (typeof type === 'string' && type.length <= textLengthMax && mediaType.test(type)) return type;
-  throw malformedBody(where, `type is a media type of at most ${textLengthMax} ASCII characters`);
+  throw malformedBody(where, `contentType must be a media type of at most ${textLengthMax} ASCII characters`);
 }
 
 /** Half a surrogate pair has no bytes, and would become another character. */
@@ -76,5 +76,5 @@ function textBytes(text: unknown, name: string, where: string): Buffer {
 function bytesOfBase64(text: unknown, where: string): Buffer {
   if (typeof text === 'string' && text.length % 4 === 0 && base64Text.test(text))
     return Buffer.from(text, 'base64');
-  throw malformedBody(where, 'base64 is not base64 (RFC 4648 section 4, with padding)');
+  throw malformedBody(where, 'valueBase64 is not base64 (RFC 4648 section 4, with padding)');
 }

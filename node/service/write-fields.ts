@@ -9,7 +9,7 @@ import type { Condition, Delete, Expiry, Put } from './write.js';
 type Fields = Readonly<Record<string, unknown>>;
 
 export const conditionFields = ['ifMatch', 'ifNoneMatch', 'ifAbsent'];
-export const putFields = ['key', 'value', 'base64', 'type', 'ttl', 'with', ...conditionFields];
+export const putFields = ['key', 'value', 'valueBase64', 'contentType', 'ttl', 'owner', ...conditionFields];
 export const deleteFields = ['key', 'ifMatch', 'ifNoneMatch'];
 
 /**
@@ -36,10 +36,11 @@ export function parseDelete(row: Fields, where: string): Delete {
   return { type: 'delete', key: keyIn(row, where, keyBytesMost), condition: parseCondition(row, where) };
 }
 
-function parseExpiry({ ttl, with: owner }: Fields, where: string): Expiry | null {
-  if (ttl !== undefined && owner !== undefined) throw malformedBody(where, 'ttl and with exclude each other');
+function parseExpiry({ ttl, owner }: Fields, where: string): Expiry | null {
+  if (ttl !== undefined && owner !== undefined)
+    throw malformedBody(where, 'ttl and owner exclude each other');
   if (owner !== undefined)
-    return { type: 'owner', owner: keyIn({ key: owner }, `${where}, with`, keyBytesMost) };
+    return { type: 'owner', owner: keyIn({ key: owner }, `${where}, owner`, keyBytesMost) };
   if (ttl === undefined) return null;
   return ttl === 'keep' ? { type: 'keep' } : { type: 'ttl', ttlMs: ttlMsOf(ttl, 'ttl', where) };
 }

@@ -110,9 +110,9 @@ export function checkPut({ key, condition, expiry }: Put, where: string | null):
 }
 
 function checkOwner(key: Uint8Array, owner: Uint8Array, where: string | null): void {
-  if (Buffer.compare(key, owner) === 0) throw invalid('malformed-query', where, 'with must name another key');
+  if (Buffer.compare(key, owner) === 0) throw invalid('malformed-query', where, 'owner must be another key');
   if (tagOf(key) === null || tagOf(key) !== tagOf(owner)) {
-    const problem = 'with must name a key that has the same {tag}, such as {w7}:alive for {w7}:job';
+    const problem = 'owner must be a key that has the same {tag}, such as {w7}:alive for {w7}:job';
     throw invalid('hash-tag-mismatch', where, problem);
   }
   if (key.length + owner.length > expiringKeyBytesMax)

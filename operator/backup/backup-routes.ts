@@ -39,14 +39,14 @@ export function addBackupRoutes(app: Express, options: BackupRoutesOptions, logg
   const { backups, scheduled } = options;
   app.post('/v1/backups', express.json({ limit: bodyBytesMax }), async (request, response) => {
     const address = request.socket.remoteAddress ?? '';
-    const who = await options.authorize(request.headers.authorization ?? null).catch((error: unknown) => {
+    const subject = await options.authorize(request.headers.authorization ?? null).catch((error: unknown) => {
       logger.warn('backup request rejected', { address, reason: String(error) });
       throw error;
     });
     const target = wantedTarget(request.body, options);
     const begun = backups.begin({ target, withinMs, keepUntilMs: 0 });
     if ('refused' in begun) throw new KvorumError('unavailable', begun.refused);
-    logger.info('backup requested', { who, address, id: begun.id, target: formatTarget(target) });
+    logger.info('backup requested', { subject, address, id: begun.id, target: formatTarget(target) });
     response.status(202);
     json(response, backups.progress(begun.id) ?? begun);
   });

@@ -1,6 +1,6 @@
 /** Shows the retained version history of a key and lets the user restore an earlier version. */
 import { useSignal } from '@preact/signals';
-import type { PastVersion } from '../../client/index.js';
+import type { HistoryEntry } from '../../client/index.js';
 import { bytes } from '../parts/words.js';
 import type { OpenKey, Stored } from './open-key.js';
 import { mayChange } from './rights.js';
@@ -19,7 +19,7 @@ export function HistoryView({ open }: { open: OpenKey }) {
       </p>
     );
   }
-  const show = async ({ version }: PastVersion) => {
+  const show = async ({ version }: HistoryEntry) => {
     past.value = await open.past(version);
   };
   return (
@@ -42,7 +42,7 @@ export function HistoryView({ open }: { open: OpenKey }) {
 }
 
 interface VersionProps {
-  one: PastVersion;
+  one: HistoryEntry;
   now: string | undefined;
   show: () => void;
 }

@@ -6,7 +6,7 @@
  */
 import { signal } from '@preact/signals';
 import { bytes, ConflictError, explain, history, inspect, KvorumError } from '../../client/index.js';
-import type { PastVersion, Placement } from '../../client/index.js';
+import type { HistoryEntry, Placement } from '../../client/index.js';
 import { client, handleError } from './session.js';
 
 export interface Stored {
@@ -47,7 +47,7 @@ export class OpenKey {
   /** The value that the user's last write or delete replaced, kept for undo. */
   readonly taken = signal<Stored | null>(null);
   /** Version history, or null until the user requests it. */
-  readonly versions = signal<readonly PastVersion[] | null>(null);
+  readonly versions = signal<readonly HistoryEntry[] | null>(null);
   readonly home = signal<Placement | null>(null);
   readonly isWriting = signal(false);
   readonly isEditing = signal(false);
@@ -110,7 +110,7 @@ export class OpenKey {
 
   async readVersions(): Promise<void> {
     await this.tryTo(async () => {
-      const versions: PastVersion[] = [];
+      const versions: HistoryEntry[] = [];
       for await (const version of history(client(), this.key, { signal: this.abort.signal }))
         if (versions.push(version) === versionsMax) break;
       this.versions.value = versions;

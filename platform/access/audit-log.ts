@@ -14,9 +14,9 @@ export type { AuditLevel };
 
 export interface AuditLine {
   /** `would-deny`: the request was allowed, but would be rejected if the policy were enforced. */
-  audit: 'denied' | 'would-deny' | 'done';
+  audit: 'denied' | 'would-deny' | 'allowed';
   /** The caller's subject. It never contains a token. */
-  who: string;
+  subject: string;
   verb: string;
   /** The HTTP status; absent for the rows of an import. */
   status?: number | undefined;
@@ -64,16 +64,16 @@ export class AuditLog {
     return this.output.backlogBytes > backlogBytesMax;
   }
 
-  /** Appends a record. The first record after a gap has the number of dropped records in `lost`. */
+  /** Appends a record. The first record after a gap has the number of dropped records in `droppedLines`. */
   tell(line: AuditLine): void {
-    const isWrite = line.audit === 'done' && (line.verb === 'write' || line.verb === 'delete');
+    const isWrite = line.audit === 'allowed' && (line.verb === 'write' || line.verb === 'delete');
     if (!isWrite && this.output.backlogBytes > dropAboveBytes) {
       this.lost += 1;
       this.lostTotal += 1;
       return;
     }
     const time = new Date(this.wall()).toISOString();
-    const before = this.lost === 0 ? {} : { lost: this.lost };
+    const before = this.lost === 0 ? {} : { droppedLines: this.lost };
     this.output.write(`${JSON.stringify({ time, ...line, ...before })}\n`);
     this.lost = 0;
   }

@@ -11,12 +11,12 @@ import { giveWay } from '../give-way.js';
 export interface ReturnedRow {
   key: string;
   value?: string;
-  base64?: string;
-  type?: string;
+  valueBase64?: string;
+  contentType?: string;
   /** Remaining TTL in seconds. */
   ttl?: number;
   /** The owner key, whose deletion cascades to this key. */
-  with?: string;
+  owner?: string;
   /** The time at which a delayed job becomes available, in RFC 3339 format. */
   notBefore?: string;
 }

@@ -9,7 +9,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals';
-import { append, claim, connect, withLock } from '@kvorum/client';
+import { enqueue, claim, connect, withLock } from '@kvorum/client';
 import { MemoryStore } from '@kvorum/client/testing';
 import { eventually } from '../process/cluster.js';
 import { program } from './command.js';
@@ -107,7 +107,7 @@ describe('no process of the command outlives the lock', () => {
 });
 
 it('`work` stops the processes of a job on SIGTERM, and does not count the attempt', async () => {
-  await append(kv, '{jobs}/', 'job');
+  await enqueue(kv, '{jobs}/', 'job');
   const consumer = cli('work', '{jobs}/', '--', 'sh', '-c', 'sh loop job; true');
   const pid = await pidOf('job');
   consumer.kill('SIGTERM');

@@ -39,7 +39,7 @@ it('keeps TTLs through export and import, and reports expired rows', async () =>
   const { code, stderr } = await run(['import', '--partial', '-'], { input });
   expect(code).toBe(0);
   expect(stderr).toContain('1 rows were skipped because they have expired');
-  expect((await api.fetch('/v1/kv/lock?expires=true')).headers.has('Kvorum-Expires-In')).toBe(true);
+  expect((await api.fetch('/v1/kv/lock?includeTtl=true')).headers.has('Kvorum-Expires-In')).toBe(true);
 });
 
 it('reads a FIFO once, and leaves no temporary file', async () => {

@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import { afterAll, beforeAll, expect, it, jest } from '@jest/globals';
-import { append, connect } from '@kvorum/client';
+import { enqueue, connect } from '@kvorum/client';
 import { MemoryStore } from '@kvorum/client/testing';
 import { hostileServer, manners } from '../client/hostile-server.js';
 import { answering } from './answering.js';
@@ -109,7 +109,7 @@ it('every command exits with the code for its failure and prints nothing to stdo
 
 it('`work --until-empty` exits with 5 if the cluster becomes unavailable after a job', async () => {
   const store = new MemoryStore();
-  await append(connect('http://store', { fetch: store.fetch }), '{queue}/', 'job');
+  await enqueue(connect('http://store', { fetch: store.fetch }), '{queue}/', 'job');
   let isDone = false;
   const server = createServer((request, response) => {
     const { method = '', url = '', headers } = request;

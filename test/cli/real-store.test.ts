@@ -356,7 +356,7 @@ describe('kvorum', () => {
         return Promise.resolve(found.length >= count ? found : undefined);
       });
     try {
-      expect(await lines(1)).toEqual(['{"type":"live"}']);
+      expect(await lines(1)).toEqual(['{"type":"synced"}']);
       const { code, stderr } = await kvorum(['--kube', 'import', file], { environment });
       expect({ code, stderr }).toMatchObject({ code: 0 });
       const [, ...changes] = await lines(1 + rows);

@@ -3,14 +3,14 @@
  * guarantees must hold under any injected fault.
  */
 import {
-  append,
+  enqueue,
   count,
   increment,
-  LockTakenError,
+  LockTimeoutError,
   UnknownOutcomeError,
   watch,
   withLock,
-  work,
+  consume,
 } from '@kvorum/client';
 import type { Collection } from '@kvorum/client';
 
@@ -107,7 +107,7 @@ async function holdLock(store: Collection<string>, isOver: () => boolean): Promi
         const rival = withLock(store, 'lock', () => 'has the lock too', { waitMs: 5_000 });
         const outcome = await rival.catch((error: unknown) => error);
         // The outcome is unknown if a worker is killed during the last attempt.
-        const isExcluded = outcome instanceof LockTakenError || outcome instanceof UnknownOutcomeError;
+        const isExcluded = outcome instanceof LockTimeoutError || outcome instanceof UnknownOutcomeError;
         if (!isExcluded) problems.push(`the rival: ${String(outcome)}`);
       }
       if (signal.aborted) problems.push('the lock was lost');
@@ -133,13 +133,13 @@ async function doJobs(store: Collection<string>, isOver: () => boolean): Promise
     if (!signal.aborted) done.add(value);
   };
   const ending = new AbortController();
-  const working = work(store, queue, perform, {
+  const working = consume(store, queue, perform, {
     concurrency: 3,
     signal: ending.signal,
     onError: () => undefined,
   });
   let appended = 0;
-  for (; !isOver(); appended += 1) await append(store, queue, String(appended));
+  for (; !isOver(); appended += 1) await enqueue(store, queue, String(appended));
   while ((await count(store, { prefix: queue })) > 0)
     await new Promise((resolve) => setTimeout(resolve, 500));
   ending.abort();

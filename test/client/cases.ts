@@ -181,7 +181,7 @@ const calls: ClientCase[] = [
       for (let turn = 0; turn < 10; turn += 1) {
         const { version } = await first.put('1', `turn ${turn}`);
         equal((await session.get('cart/1'))?.value, `turn ${turn}`);
-        equal((await kv.get('cart/1', { atLeast: version }))?.value, `turn ${turn}`);
+        equal((await kv.get('cart/1', { minVersion: version }))?.value, `turn ${turn}`);
         await first.delete('1');
         equal(await first.get('1'), undefined);
       }

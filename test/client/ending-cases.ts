@@ -27,7 +27,7 @@ export const endingCases: readonly ClientCase[] = [
       const worker = kv.collection('{w7}:');
       for (const end of ['deleted', 'over']) {
         await worker.put('alive', end, end === 'over' ? { ttl: 0.5 } : {});
-        for (const job of ['a', 'b', 'c']) await worker.put(job, 'work', { with: 'alive' });
+        for (const job of ['a', 'b', 'c']) await worker.put(job, 'work', { owner: 'alive' });
         await worker.put('b', 'more work', { ttl: 'keep' });
         await worker.put('c', 'for ever');
         if (end === 'deleted') await worker.delete('alive');
@@ -36,9 +36,9 @@ export const endingCases: readonly ClientCase[] = [
         equal([await worker.get('a'), await worker.get('b')], [undefined, undefined]);
         equal((await worker.get('c'))?.value, 'for ever');
       }
-      await throws(ConflictError, () => worker.put('a', 'work', { with: 'alive' }));
+      await throws(ConflictError, () => worker.put('a', 'work', { owner: 'alive' }));
       equal(
-        (await throws(InvalidRequestError, () => kv.put('{w8}', '', { with: '{w7}' }))).code,
+        (await throws(InvalidRequestError, () => kv.put('{w8}', '', { owner: '{w7}' }))).code,
         'hash-tag-mismatch',
       );
     },
@@ -80,13 +80,13 @@ export const endingCases: readonly ClientCase[] = [
     name: 'attaches keys to an owner in updates, batches and transactions',
     async run(all) {
       const kv = all.collection('{owned}:');
-      await throws(ConflictError, () => kv.update('c', () => 'c', { with: 'owner' }));
+      await throws(ConflictError, () => kv.update('c', () => 'c', { owner: 'owner' }));
       await transaction(kv, (t) => {
-        for (const key of ['a', 'b']) t.put(key, key, { with: 'owner' });
+        for (const key of ['a', 'b']) t.put(key, key, { owner: 'owner' });
         t.put('owner', '', { ttl: 600 });
       });
-      await kv.update('c', () => 'c', { with: 'owner' });
-      await batch(kv, [{ op: 'put', key: 'd', value: '1', with: 'owner' }]);
+      await kv.update('c', () => 'c', { owner: 'owner' });
+      await batch(kv, [{ op: 'put', key: 'd', value: '1', owner: 'owner' }]);
       await kv.update('a', () => 'updated');
       equal(await increment(kv, 'd'), 2);
       await throws(InvalidRequestError, () =>

@@ -48,7 +48,7 @@ const exportFile = '{"key":"key","value":"value"}\n{"end":true,"rows":1}\n';
 
 /** The exported functions that are not methods of a collection. */
 const functions: Record<string, (kv: Collection<string>) => Promise<unknown>> = {
-  append: (kv) => client.append(kv, '{queue}/', 'job'),
+  enqueue: (kv) => client.enqueue(kv, '{queue}/', 'job'),
   batch: (kv) => client.batch(kv, [{ op: 'put', key: 'key', value: 'value' }]),
   claim: (kv) => client.claim(kv, '{queue}/'),
   count: (kv) => client.count(kv),

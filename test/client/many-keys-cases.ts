@@ -13,7 +13,7 @@ import {
   list,
   listKeys,
   LockLostError,
-  LockTakenError,
+  LockTimeoutError,
   mirror,
   OutOfBoundsError,
   renew,
@@ -154,14 +154,14 @@ const watches: ClientCase[] = [
       const configs = kv.collection('config/');
       let isLive = false;
       const telling = told(watch(configs, { initial: true }), (change) => {
-        isLive ||= change.type === 'live';
+        isLive ||= change.type === 'synced';
         return change.type === 'delete';
       });
       await until(() => isLive);
       await kv.put('other', 'untold');
       await configs.put('a', '3');
       await configs.delete('a');
-      equal(await telling, ['put a 1', 'put b 2', 'live', 'put a 3', 'delete a']);
+      equal(await telling, ['put a 1', 'put b 2', 'synced', 'put a 3', 'delete a']);
     },
   },
   {
@@ -172,7 +172,7 @@ const watches: ClientCase[] = [
       const changes = watch(kv, { initial: true, signal: controller.signal });
       let isLive = false;
       const telling = throws(Error, async () => {
-        for await (const change of changes) isLive ||= change.type === 'live';
+        for await (const change of changes) isLive ||= change.type === 'synced';
       });
       await until(() => isLive);
       controller.abort(reason);
@@ -282,7 +282,7 @@ async function keptForLonger(kv: Collection<unknown>): Promise<void> {
       async ({ signal }) => {
         const other = withLock(kv, 'long', () => signal.aborted, { waitMs: 1_500 });
         const outcome = await other.catch((error: unknown) => error);
-        if (outcome instanceof LockTakenError) return true;
+        if (outcome instanceof LockTimeoutError) return true;
         equal(outcome, true);
         return false;
       },

@@ -1,6 +1,6 @@
 /** Client cases for queues. */
 import {
-  append,
+  enqueue,
   claim,
   ConflictError,
   deadLetters,
@@ -11,7 +11,7 @@ import {
   redrive,
   release,
   transaction,
-  work,
+  consume,
 } from '@kvorum/client';
 import type { Job } from '@kvorum/client';
 import { equal, throws } from './case-checks.js';
@@ -24,8 +24,8 @@ export const queueCases: ClientCase[] = [
     name: 'hands out jobs in their order, each to one caller at a time',
     async run(kv) {
       const mails = kv.collection('{mails}/', json<{ to: string }>());
-      const first = await append(mails, 'out/', { to: 'ada' });
-      await append(mails, 'out/', { to: 'bob' });
+      const first = await enqueue(mails, 'out/', { to: 'ada' });
+      await enqueue(mails, 'out/', { to: 'bob' });
       equal(/^out\/\d{16}\.\w+$/.test(first.key), true);
       const job = await claim(mails, 'out/');
       equal([job?.key, job?.value], [first.key, { to: 'ada' }]);
@@ -33,7 +33,7 @@ export const queueCases: ClientCase[] = [
       equal(await claim(mails, 'out/'), undefined);
       await throws(ConflictError, () => mails.delete(first.key, { ifMatch: first.version }));
       await mails.delete(first.key, { ifMatch: job?.version ?? '' });
-      await throws(InvalidRequestError, () => append(kv, 'mails/', 'x'));
+      await throws(InvalidRequestError, () => enqueue(kv, 'mails/', 'x'));
       await throws(InvalidRequestError, () => claim(kv, '{mails}/', { ttl: 0 }));
     },
   },
@@ -41,7 +41,7 @@ export const queueCases: ClientCase[] = [
     name: 'appends behind a job that was imported from another cluster',
     async run(kv) {
       await kv.put('{moved}/0000000000500000', 'imported');
-      await append(kv, '{moved}/', 'new');
+      await enqueue(kv, '{moved}/', 'new');
       equal((await claim(kv, '{moved}/'))?.value, 'imported');
       equal((await claim(kv, '{moved}/'))?.value, 'new');
     },
@@ -49,7 +49,7 @@ export const queueCases: ClientCase[] = [
   {
     name: 'gives a job to another when its time is over, and refuses who had it',
     async run(kv) {
-      await append(kv, '{short}/', 'x');
+      await enqueue(kv, '{short}/', 'x');
       const late = await claim(kv, '{short}/', { ttl: 0.3 });
       const next = await claim(kv, '{short}/', { waitMs: 20_000 });
       equal(next?.key, late?.key);
@@ -62,7 +62,7 @@ export const queueCases: ClientCase[] = [
     async run(kv) {
       const ending = new AbortController();
       const [done, failed]: string[][] = [[], []];
-      const working = work(
+      const working = consume(
         kv,
         '{work}/',
         async ({ value, signal }) => {
@@ -81,7 +81,7 @@ export const queueCases: ClientCase[] = [
           onError: (_error, job) => failed?.push(job?.value ?? 'no job'),
         },
       );
-      for (const value of ['long', 'bad', 'good']) await append(kv, '{work}/', value);
+      for (const value of ['long', 'bad', 'good']) await enqueue(kv, '{work}/', value);
       await working;
       equal([done?.sort(), failed], [['bad', 'good', 'long'], ['bad']]);
       for await (const { key } of listKeys(kv, { prefix: '{work}/' })) throw new Error(`${key} is left`);
@@ -91,14 +91,14 @@ export const queueCases: ClientCase[] = [
     name: 'has a job that failed done again soon, however long it could have taken',
     async run(kv) {
       const ending = new AbortController();
-      await append(kv, '{again}/', 'x');
+      await enqueue(kv, '{again}/', 'x');
       const fail = () => {
         throw new Error('once');
       };
       const onError = () => {
         ending.abort();
       };
-      await work(kv, '{again}/', fail, { ttl: 60, retryAfter: 0.2, signal: ending.signal, onError });
+      await consume(kv, '{again}/', fail, { ttl: 60, retryAfter: 0.2, signal: ending.signal, onError });
       equal((await claim(kv, '{again}/', { waitMs: 10_000 }))?.value, 'x');
     },
   },
@@ -107,11 +107,11 @@ export const queueCases: ClientCase[] = [
     async run(kv) {
       await transaction(kv, (t) => {
         t.put('{order-8}:state', 'paid');
-        t.append('{order-8}:mails/', 'thank you');
+        t.enqueue('{order-8}:mails/', 'thank you');
       });
       const done: string[] = [];
       const perform = ({ value }: { value: string }) => void done.push(value);
-      await work(kv, '{order-8}:mails/', perform, { untilEmpty: true });
+      await consume(kv, '{order-8}:mails/', perform, { untilEmpty: true });
       equal(done, ['thank you']);
     },
   },
@@ -119,30 +119,30 @@ export const queueCases: ClientCase[] = [
     name: 'appends several jobs to one queue in a transaction, and waits for a delayed one',
     async run(kv) {
       await transaction(kv, (t) => {
-        t.append('{several}/', 'delayed', { delay: 0.3 });
-        t.append('{several}/', 'never due', { delay: 3_600 });
-        for (const value of ['a', 'b']) t.append('{several}/', value);
+        t.enqueue('{several}/', 'delayed', { delay: 0.3 });
+        t.enqueue('{several}/', 'never due', { delay: 3_600 });
+        for (const value of ['a', 'b']) t.enqueue('{several}/', value);
       });
       const next = async () => (await claim(kv, '{several}/', { waitMs: 20_000 }))?.value;
       const values = [await next(), await next(), await next()];
       equal([values.filter((value) => value !== 'delayed'), values.includes('delayed')], [['a', 'b'], true]);
       equal(await claim(kv, '{several}/'), undefined);
-      await throws(InvalidRequestError, () => append(kv, '{several}/', 'x', { delay: -1 }));
+      await throws(InvalidRequestError, () => enqueue(kv, '{several}/', 'x', { delay: -1 }));
     },
   },
   {
     name: 'dead-letters failing and undecodable jobs, completes the others, and redrives',
     async run(kv) {
       const jobs = kv.collection('{poison}', json<string>());
-      const undecodable = (await append(kv.collection('{poison}'), '/', 'not JSON')).key;
-      const failing = (await append(jobs, '/', 'bad')).key;
-      await append(jobs, '/', 'good');
+      const undecodable = (await enqueue(kv.collection('{poison}'), '/', 'not JSON')).key;
+      const failing = (await enqueue(jobs, '/', 'bad')).key;
+      await enqueue(jobs, '/', 'good');
       const [done, failures]: string[][] = [[], []];
       const perform = ({ value }: { value: string }) => {
         if (value === 'bad') throw new Error('always');
         done?.push(value);
       };
-      await work(jobs, '/', perform, {
+      await consume(jobs, '/', perform, {
         ...{ untilEmpty: true, maxAttempts: 2, retryAfter: 0.05 },
         onError: (error, job) =>
           failures?.push(
@@ -171,7 +171,7 @@ export const queueCases: ClientCase[] = [
   {
     name: 'counts expired claims as attempts, but not canceled ones',
     async run(kv) {
-      await append(kv, '{crash}/', 'x');
+      await enqueue(kv, '{crash}/', 'x');
       const options = { ttl: 0.2, maxAttempts: 2, waitMs: 20_000 };
       const canceled = await claim(kv, '{crash}/', { ...options, ttl: 60 });
       await release(kv, canceled ?? { key: '', version: '' }, { cancel: true });
@@ -180,14 +180,14 @@ export const queueCases: ClientCase[] = [
         [1, 2],
       );
       const delivered: string[] = [];
-      await work(kv, '{crash}/', ({ key }) => delivered.push(key), { untilEmpty: true });
+      await consume(kv, '{crash}/', ({ key }) => delivered.push(key), { untilEmpty: true });
       equal([delivered, (await deadLetters(kv, '{crash}/').next()).value?.originalKey], [[], canceled?.key]);
     },
   },
   {
     name: 'reports no error if a handler settles its job, and backs off if it saves progress and throws',
     async run(kv) {
-      for (const value of ['stuck', 'paid', 'step 1']) await append(kv, '{settle}/', value);
+      for (const value of ['stuck', 'paid', 'step 1']) await enqueue(kv, '{settle}/', value);
       const stopping = new AbortController();
       const [seen, errors]: string[][] = [[], []];
       const perform = async ({ key, value, version }: { key: string; value: string; version: string }) => {
@@ -198,14 +198,14 @@ export const queueCases: ClientCase[] = [
         if (value === 'stuck') throw new Error('stuck');
       };
       const onError = (error: unknown) => errors?.push((error as Error).message);
-      await work(kv, '{settle}/', perform, { retryAfter: 600, signal: stopping.signal, onError });
+      await consume(kv, '{settle}/', perform, { retryAfter: 600, signal: stopping.signal, onError });
       equal([seen, errors], [['stuck', 'paid', 'step 1', 'step 2'], ['stuck']]);
     },
   },
   {
     name: 'dead-letters a job whose handler saves progress and then throws',
     async run(kv) {
-      const { key } = await append(kv, '{progress}/', '0');
+      const { key } = await enqueue(kv, '{progress}/', '0');
       const stopping = new AbortController();
       const [attempts, failures]: unknown[][] = [[], []];
       const perform = async (job: Job<string>) => {
@@ -214,7 +214,7 @@ export const queueCases: ClientCase[] = [
         await kv.put(key, String(Number(job.value) + 1), { ifMatch: job.version });
         throw new Error('always');
       };
-      await work(kv, '{progress}/', perform, {
+      await consume(kv, '{progress}/', perform, {
         ...{ untilEmpty: true, maxAttempts: 3, retryAfter: 0.02, signal: stopping.signal },
         onError: (_error, job) => failures?.push(`${job?.attempt} ${job?.deadLettered}`),
       });

@@ -45,7 +45,7 @@ describe('a session', () => {
     const { version } = await session.put('key', 'value');
     await session.get('key');
     await kv.get('key');
-    expect(reads).toEqual([anyReplica, `atLeast=${version}`, primary]);
+    expect(reads).toEqual([anyReplica, `minVersion=${version}`, primary]);
   });
 
   it('reads from the primary after a failed write, until the primary has responded', async () => {
@@ -55,9 +55,9 @@ describe('a session', () => {
     instead.push(...Array.from({ length: 20 }, () => broken));
     await expect(session.put('key', 'new')).rejects.toThrow(UnknownOutcomeError);
     instead.length = reads.length = 0;
-    await session.get('key', { consistency: 'eventual', atLeast: first.version });
+    await session.get('key', { consistency: 'eventual', minVersion: first.version });
     await session.get('key');
-    expect(reads).toEqual([primary, `atLeast=${first.version}`]);
+    expect(reads).toEqual([primary, `minVersion=${first.version}`]);
     const { version } = await others.put('key', 'of others');
     for (const write of [
       () => session.put('key', 'mine', { ifAbsent: true }),
@@ -67,7 +67,7 @@ describe('a session', () => {
       reads.length = 0;
       await session.get('key');
       await session.get('key');
-      expect(reads).toEqual([primary, `atLeast=${version}`]);
+      expect(reads).toEqual([primary, `minVersion=${version}`]);
     }
   });
 
@@ -87,13 +87,13 @@ describe('a session', () => {
   it('requires the later of two minimum versions, and none for a linearizable read', async () => {
     const { session, reads } = storeOf();
     const { version } = await session.put('key', 'value');
-    await session.get('key', { atLeast: '1-0' });
-    await session.get('key', { atLeast: '"1-0"' });
-    await session.get('key', { atLeast: '2-0' });
-    await session.get('key', { atLeast: '1-10' });
+    await session.get('key', { minVersion: '1-0' });
+    await session.get('key', { minVersion: '"1-0"' });
+    await session.get('key', { minVersion: '2-0' });
+    await session.get('key', { minVersion: '1-10' });
     await session.get('key', { consistency: 'linearizable' });
-    await session.get('key', { consistency: 'linearizable', atLeast: version });
-    const versions = [version, version, '2-0', '1-10'].map((one) => `atLeast=${one}`);
+    await session.get('key', { consistency: 'linearizable', minVersion: version });
+    const versions = [version, version, '2-0', '1-10'].map((one) => `minVersion=${one}`);
     expect(reads).toEqual([...versions, primary, primary]);
   });
 

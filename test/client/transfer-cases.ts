@@ -1,6 +1,6 @@
 /** Export, import and range deletes of expiring and dependent keys, for the real and the in-memory store. */
 import {
-  append,
+  enqueue,
   batch,
   claim,
   count,
@@ -22,7 +22,7 @@ export const transferCases: readonly ClientCase[] = [
       await keys.put('200-owner', 'alive', { ttl: 600 });
       for (let group = 0; group < 400; group += 20) {
         const names = Array.from({ length: 20 }, (_, index) => `${String(group + index).padStart(3, '0')}x`);
-        await Promise.all(names.map((key) => keys.put(key, key, { with: '200-owner' })));
+        await Promise.all(names.map((key) => keys.put(key, key, { owner: '200-owner' })));
       }
       const file: string[] = [];
       for await (const chunk of exportKeys(keys)) file.push(chunk);
@@ -39,8 +39,8 @@ export const transferCases: readonly ClientCase[] = [
   {
     name: 'keeps the delay of a job through an export, but not its claim',
     async run(kv) {
-      await append(kv, '{q}/', 'delayed', { delay: 600 });
-      await append(kv, '{q}/', 'claimed');
+      await enqueue(kv, '{q}/', 'delayed', { delay: 600 });
+      await enqueue(kv, '{q}/', 'claimed');
       equal((await claim(kv, '{q}/'))?.value, 'claimed');
       const file: string[] = [];
       for await (const chunk of exportKeys(kv)) file.push(chunk);
@@ -57,7 +57,7 @@ export const transferCases: readonly ClientCase[] = [
         kv,
         Array.from({ length: 500 }, (_, index) => ({ op: 'put', key: `{w}m${index}`, value: '' }) as const),
       );
-      await kv.put('{w}z', 'dependent', { with: '{w}a' });
+      await kv.put('{w}z', 'dependent', { owner: '{w}a' });
       equal(await deleteKeys(kv), 502);
     },
   },

@@ -50,7 +50,7 @@ describe('a watch', () => {
     await jest.advanceTimersByTimeAsync(40_000);
     isDown = false;
     await jest.advanceTimersByTimeAsync(3_000);
-    expect(received).toEqual([{ type: 'live' }]);
+    expect(received).toEqual([{ type: 'synced' }]);
   });
 
   it('outlasts an outage shorter than timeoutMs that begins late in a poll', async () => {
@@ -115,7 +115,7 @@ describe('a watch', () => {
     });
     const changes = watch(far, { initial: true });
     const events = [await changes.next(), await changes.next(), await changes.next()];
-    expect(events.map(({ value }) => value)).toMatchObject([{ key: 'a' }, { type: 'live' }, { key: 'b' }]);
+    expect(events.map(({ value }) => value)).toMatchObject([{ key: 'a' }, { type: 'synced' }, { key: 'b' }]);
   });
 
   it('delivers each change exactly once while requests and responses are lost', async () => {
@@ -163,7 +163,7 @@ describe('a watch', () => {
       }
       if (told.length === 5) break;
     }
-    expect(told).toEqual(['put old', 'live', 'reset', 'put new', 'live']);
+    expect(told).toEqual(['put old', 'synced', 'reset', 'put new', 'synced']);
     isGone = true;
     const error: unknown = await watch(far)
       .next()

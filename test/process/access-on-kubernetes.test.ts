@@ -58,7 +58,7 @@ it('grants a pod the permissions of a KvorumAccess on every worker until it is d
   const watching = await cluster.ask(2, '/v1/watch?prefix=shop/', pod);
   expect(watching.status).toBe(200);
   cluster.remove('kvorumaccesses', 'shop');
-  expect(await watching.text()).toContain('event: live');
+  expect(await watching.text()).toContain('event: synced');
   await everywhere(403);
 });
 

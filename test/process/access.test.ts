@@ -109,7 +109,7 @@ it('keeps the previous policy when the file is invalid, and closes a watch on re
   });
   expect((await ask(0, '/v1/kv/shop%2F1', shop)).status).toBe(200);
   writeFileSync(file, grant('admin', admin, '*'));
-  expect(await watching.text()).toContain('event: live');
+  expect(await watching.text()).toContain('event: synced');
   await eventually('the right to be gone everywhere', allAnswer(shop, 401));
 });
 

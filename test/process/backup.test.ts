@@ -150,7 +150,7 @@ it('restores deleted keys without overwriting later writes', async () => {
 it('does not revive a key that expired after the backup of an idle partition', async () => {
   const url = `${cluster.workerUrl(0)}/v1/kv/session`;
   const secondsLeft = async () => {
-    const { headers } = await fetch(`${url}?expires=true`, { method: 'HEAD' });
+    const { headers } = await fetch(`${url}?includeTtl=true`, { method: 'HEAD' });
     return Number(headers.get('kvorum-expires-in') ?? 0);
   };
   const until = async (seconds: number) => {

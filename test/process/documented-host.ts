@@ -93,7 +93,7 @@ export class HostCluster {
     const { keys } = JSON.parse(listing.bytes.toString()) as { keys: { key: string }[] };
     const contents: Contents = {};
     for (const { key } of keys) {
-      const { headers, bytes } = await this.request('GET', `${keyTarget(key)}&expires=true`);
+      const { headers, bytes } = await this.request('GET', `${keyTarget(key)}&includeTtl=true`);
       const lifetime = headers.has('kvorum-expires-in') ? 'expiring' : 'permanent';
       const hash = createHash('sha256').update(bytes).digest('base64');
       contents[key] = `${headers.get('content-type') ?? ''}, ${lifetime}, ${bytes.length} bytes, ${hash}`;

@@ -52,7 +52,7 @@ async function expectRows(worker: string, expected: FixtureRows): Promise<void> 
 
 async function expectTtlsAndDependents(worker: string, ttlKeys: string[]): Promise<void> {
   for (const key of ttlKeys) {
-    const { headers } = await send(`${keyUrl(worker, key)}&expires=true`);
+    const { headers } = await send(`${keyUrl(worker, key)}&includeTtl=true`);
     const leftSeconds = Number(headers.get('kvorum-expires-in'));
     expect(leftSeconds).toBeGreaterThan(longTtlSeconds - 2 * 3_600);
     expect(leftSeconds).toBeLessThanOrEqual(longTtlSeconds);
@@ -63,7 +63,7 @@ async function expectTtlsAndDependents(worker: string, ttlKeys: string[]): Promi
 
 /** Appends a job, then claims jobs until none is left. Returns their values in the order of delivery. */
 async function appendAndDrain(worker: string): Promise<string[]> {
-  const appended = await send(`${keyUrl(worker, '{jobs}/')}&append`, { method: 'POST', body: 'new job' });
+  const appended = await send(`${keyUrl(worker, '{jobs}/')}&enqueue`, { method: 'POST', body: 'new job' });
   expect(appended.status).toBe(201);
   const values: string[] = [];
   for (;;) {

@@ -97,7 +97,7 @@ it('session-store: a session survives a failover, works on any server, and is no
   expect(await textOf(one)).toBe('nobody\n');
   expect((await connect(urls).get(key))?.version).toBe(before?.version);
   // The killed worker may not have restarted yet.
-  const reply = await Promise.any(urls.map((url) => fetch(`${url}/v1/kv/${key}?expires=true`)));
+  const reply = await Promise.any(urls.map((url) => fetch(`${url}/v1/kv/${key}?includeTtl=true`)));
   expect(Number(reply.headers.get('Kvorum-Expires-In'))).toBeGreaterThan(0);
 });
 

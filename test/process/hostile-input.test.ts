@@ -61,12 +61,12 @@ async function failures(values: readonly string[], attempt: (value: string) => P
 }
 
 const key = '{t}a';
-const row = { key, value: 'v', type: 'text/plain' };
+const row = { key, value: 'v', contentType: 'text/plain' };
 
 it.each<[string, unknown]>([
   ['/v1/batch', [{ op: 'get', key }]],
   ['/v1/batch', [{ op: 'put', ...row, ifMatch: '1-1' }]],
-  ['/v1/batch', [{ op: 'put', key, base64: 'AA==', ifNoneMatch: '*' }]],
+  ['/v1/batch', [{ op: 'put', key, valueBase64: 'AA==', ifNoneMatch: '*' }]],
   ['/v1/batch', [{ op: 'put', key, value: 'v', ifAbsent: true }]],
   ['/v1/batch', [{ op: 'delete', key, ifMatch: '*' }]],
   ['/v1/batch', [{ op: 'renew', key, ttl: 5, ifMatch: '*' }]],
@@ -83,9 +83,9 @@ it.each<[string, unknown]>([
   ['/v1/txn', { do: [{ op: 'put', ...row }] }],
   ['/v1/txn', { do: [{ op: 'delete', key }] }],
   ['/v1/txn', { do: [{ op: 'increment', key: '{t}n', by: 1, min: 0, max: 1e15 }] }],
-  ['/v1/txn', { do: [{ op: 'append', key: '{t}q/', base64: 'AA==' }] }],
+  ['/v1/txn', { do: [{ op: 'enqueue', key: '{t}q/', valueBase64: 'AA==' }] }],
   ['/v1/import?partial=true', { ...row, ttl: 500, deleted: false }],
-  ['/v1/import?partial=true&existing=replace', { key: '{t}b', base64: 'AA==', with: key }],
+  ['/v1/import?partial=true&onConflict=overwrite', { key: '{t}b', valueBase64: 'AA==', owner: key }],
   ['/v1/import', { end: true, rows: 0 }],
 ])('POST %s with every mutation of %j', async (path, body) => {
   expect((await check('POST', path, JSON.stringify(body))).status).not.toBe(400);
@@ -110,17 +110,17 @@ const parameterValues = [
 
 it.each<[string, string, Fields?]>([
   ['GET', '/v1/keys?prefix=&after={t}a&delimiter=/&limit=5&reverse=false&values=true'],
-  ['GET', '/v1/keys?start=a&end=~&after=b&reverse=true&expires=true'],
+  ['GET', '/v1/keys?start=a&end=~&after=b&reverse=true&includeTtl=true'],
   ['GET', '/v1/export?prefix={t}'],
   ['DELETE', '/v1/keys?start=x&end=y'],
   ['GET', '/v1/history?key={t}a&after=5&limit=5'],
   ['GET', '/v1/watch?key={t}a&prefix={t}&since=&wait=0'],
   ['GET', '/v1/kv?key={t}a&version=1-1'],
-  ['GET', '/v1/kv?key={t}a&expires=true'],
+  ['GET', '/v1/kv?key={t}a&includeTtl=true'],
   ['PUT', '/v1/kv?key={t}a&ttl=500'],
-  ['PUT', '/v1/kv?key={t}c&with={t}a'],
+  ['PUT', '/v1/kv?key={t}c&owner={t}a'],
   ['POST', '/v1/kv?key={t}m&increment=1&min=0&max=9&ttl=500'],
-  ['POST', '/v1/kv?key={t}q/&append=true'],
+  ['POST', '/v1/kv?key={t}q/&enqueue=true'],
   ['POST', '/v1/kv?key={t}q/1&release=1', { 'If-Match': '"1-1"' }],
   ['POST', '/v1/claim?prefix={t}q/&ttl=1'],
   ['GET', '/v1/explain?key=a'],
@@ -186,7 +186,7 @@ it.each(['prefix=', 'key={t}a'])('a watch of %s with every field of its cursor r
 
 it('rejects a transaction whose appends and reads together exceed the rows of a result', async () => {
   const post = (reads: number) => {
-    const body = { do: [{ op: 'append', key: '{t}q/', value: 'v' }], read: Array(reads).fill('{t}none') };
+    const body = { do: [{ op: 'enqueue', key: '{t}q/', value: 'v' }], read: Array(reads).fill('{t}none') };
     return check('POST', '/v1/txn', JSON.stringify(body));
   };
   expect((await post(999)).status).toBe(200);

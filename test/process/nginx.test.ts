@@ -72,9 +72,9 @@ describeWith('nginx')('the documented nginx configuration', () => {
     let text = '';
     for await (const chunk of (await response).body as AsyncIterable<Uint8Array>) {
       text += Buffer.from(chunk).toString();
-      if (text.includes('event: live')) break;
+      if (text.includes('event: synced')) break;
     }
-    expect(text).toContain('event: live');
+    expect(text).toContain('event: synced');
   });
 
   it('reports an export that is interrupted as a transfer error', async () => {

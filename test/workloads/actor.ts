@@ -1,6 +1,6 @@
 /** One application process: a real client, and helpers that record its calls in the history. */
 import { connect, KvorumError } from '../../client/index.js';
-import type { Collection, Entry, Fetch, PutOptions, Receipt } from '../../client/index.js';
+import type { Collection, Entry, Fetch, PutOptions, WriteResult } from '../../client/index.js';
 import type { Random } from '../simulation/random.js';
 import { parseVersion } from './history.js';
 import type { History, Row, Write } from './history.js';
@@ -80,7 +80,7 @@ export class Actor {
   /** Records a write and its outcome. Does not throw. */
   async write(
     request: WriteRequest,
-    call: (write: Write) => Promise<Partial<Receipt> | undefined>,
+    call: (write: Write) => Promise<Partial<WriteResult> | undefined>,
   ): Promise<Write> {
     const write: Write = { ...request, start: this.now(), end: Infinity, outcome: 'unknown' };
     this.history.writes.push(write);
@@ -98,7 +98,7 @@ export class Actor {
 
   /** Writes a unique value and records the write. */
   put(key: string, options: PutOptions = {}): Promise<Write> {
-    const { ttl, ifMatch, ifAbsent, with: owner } = options;
+    const { ttl, ifMatch, ifAbsent, owner } = options;
     const value = this.unique();
     const request: WriteRequest = { kind: 'put', key, value };
     if (typeof ttl === 'number') request.ttlMs = 1_000 * ttl;
@@ -120,7 +120,7 @@ export class Actor {
   /** Records a complete listing of a prefix as a read of each listed or recently written key. */
   recordListing(prefix: string, start: number, rows: ReadonlyMap<string, Row>): void {
     const { reads, writes } = this.history;
-    const written = writes.slice(-recentWrites).filter(({ kind }) => kind !== 'append');
+    const written = writes.slice(-recentWrites).filter(({ kind }) => kind !== 'enqueue');
     for (const key of new Set([...rows.keys(), ...written.map((write) => write.key)]))
       if (key.startsWith(prefix)) reads.push({ key, start, end: this.now(), row: rows.get(key) ?? null });
   }

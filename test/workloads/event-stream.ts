@@ -30,7 +30,7 @@ export async function* streamChanges(actor: Actor, prefix: string): AsyncGenerat
         versions.clear();
         repeatable.clear();
       }
-      if (event === 'reset' || event === 'live') yield { type: event };
+      if (event === 'reset' || event === 'synced') yield { type: event };
       if (event !== 'put' && event !== 'delete') continue;
       const { key, version, value = '', expired = false } = JSON.parse(data ?? '') as EventData;
       const known = repeatable.get(key);

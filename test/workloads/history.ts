@@ -15,8 +15,8 @@ export interface Interval {
 
 /** One call that changes a key, including the retries of the client. */
 export interface Write extends Interval {
-  kind: 'put' | 'delete' | 'renew' | 'increment' | 'append';
-  /** For an append, the name of the queue. */
+  kind: 'put' | 'delete' | 'renew' | 'increment' | 'enqueue';
+  /** For an enqueue, the name of the queue. */
   key: string;
   /** Unique in the history, so that an observed value identifies its write. */
   value?: string;

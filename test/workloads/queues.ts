@@ -1,5 +1,5 @@
-/** The queue workloads: producers, consumers that use `work`, and consumers that manage their own claims. */
-import { append, claim, redrive, renew, work } from '../../client/index.js';
+/** The queue workloads: producers, consumers that use `consume`, and consumers that manage their own claims. */
+import { claim, consume, enqueue, redrive, renew } from '../../client/index.js';
 import type { Entry } from '../../client/index.js';
 import type { Actor } from './actor.js';
 import { parseVersion } from './history.js';
@@ -19,18 +19,18 @@ export function produce(actor: Actor): Promise<unknown> {
 
 function appendJob(actor: Actor, queue: string, delay = 0): Promise<unknown> {
   const value = actor.unique();
-  return actor.write({ kind: 'append', key: queue, value, delayMs: 1_000 * delay }, () =>
-    append(actor.kv, queue, value, { delay }),
+  return actor.write({ kind: 'enqueue', key: queue, value, delayMs: 1_000 * delay }, () =>
+    enqueue(actor.kv, queue, value, { delay }),
   );
 }
 
 /** Processes jobs until the workload ends. Some handlers fail, and some outlast the TTL of the claim. */
-export function consume(actor: Actor): Promise<void> {
+export function consumeJobs(actor: Actor): Promise<void> {
   const { random, kv, signal } = actor;
   const ttl = random.pick([0.3, 1]);
   const onError = (error: unknown) => (error === handlerFailure ? undefined : actor.recordError(error));
   const options = { ...retries, ttl, signal, onError, concurrency: random.integer(1, 2) };
-  return work(
+  return consume(
     kv,
     workQueue,
     async (job) => {

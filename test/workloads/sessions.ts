@@ -15,7 +15,7 @@ export async function useSession(actor: Actor): Promise<void> {
   const dependents = [`${key}/1`, `${key}/2`, `${key}/3`].slice(0, random.pick([0, 0, 1, 3]));
   const ttl = random.pick([0.2, 0.5, 2]);
   if ((await actor.put(key, { ttl })).outcome !== 'applied') return;
-  await Promise.all(dependents.map((dependent) => actor.put(dependent, { with: key })));
+  await Promise.all(dependents.map((dependent) => actor.put(dependent, { owner: key })));
   do {
     // The key is deleted about 100 ms after its deadline, so a late call races with the deletion.
     await actor.sleep(1_000 * ttl * (random.chance(0.5) ? random.next() : 1) + random.between(0, 150));
@@ -40,7 +40,7 @@ function update(actor: Actor, key: string): Promise<unknown> {
 /** Records the first page of a listing with the remaining TTLs, an option that `list` does not offer. */
 export async function readExpiry(actor: Actor, prefix: string): Promise<void> {
   const start = actor.now();
-  const target = targetOf('/v1/keys', { prefix, values: 'true', expires: 'true' });
+  const target = targetOf('/v1/keys', { prefix, values: 'true', includeTtl: 'true' });
   const page = await ask<ExpiryPage>(storeOf(actor.kv), { method: 'GET', target, field: 'keys' });
   for (const { key, expiresIn, ...entry } of page.keys) {
     const expiry =

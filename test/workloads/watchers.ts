@@ -30,7 +30,7 @@ export async function follow(
   let session = beginSession(actor, prefix, initial);
   // After a reset, the server may list the keys before the application has received that event.
   const { start } = session;
-  /** A stream can deliver further changes of these keys before `live`. */
+  /** A stream can deliver further changes of these keys before `synced`. */
   const received = new Set<string>();
   try {
     for await (const change of changes) {
@@ -42,8 +42,8 @@ export async function follow(
         received.clear();
         continue;
       }
-      if (change.type === 'live' || !initial) session.liveAt = Math.min(session.liveAt, at);
-      if (change.type === 'live') continue;
+      if (change.type === 'synced' || !initial) session.liveAt = Math.min(session.liveAt, at);
+      if (change.type === 'synced') continue;
       if (change.type === 'invalid') throw change.error;
       const { key } = change;
       const isListed = session.liveAt === Infinity && !received.has(key);

@@ -14,7 +14,7 @@ import { History } from './history.js';
 import type { Write } from './history.js';
 import { prefixes, registerGroups } from './keys.js';
 import { useLock } from './locks.js';
-import { claimManually, consume, produce } from './queues.js';
+import { claimManually, consumeJobs, produce } from './queues.js';
 import { readExpiry, useSession } from './sessions.js';
 import { follow, keepMirror } from './watchers.js';
 import type { View } from './watchers.js';
@@ -48,7 +48,7 @@ const writers = {
   exporter: [exportAndImport, 3],
   lock: [useLock, 1],
   producer: [produce, 2],
-  consumer: [consume, 1],
+  consumer: [consumeJobs, 1],
   claimer: [claimManually, 2],
 } as const;
 

@@ -30,17 +30,17 @@ export class Auditor {
     return isBacklogged === true && (level === 'writes' || level === 'all');
   }
 
-  denied(who: string, visit: Visit, call: Call, { need, status, isObserved }: Denial): void {
+  denied(subject: string, visit: Visit, call: Call, { need, status, isObserved }: Denial): void {
     if (this.log.level === 'none') return;
     const [first] = needsOf(call);
     const missing = need ?? first;
     const what = missing === undefined ? { verb: call.type } : { verb: missing.verb, ...namesOf(missing) };
     const audit = isObserved ? 'would-deny' : 'denied';
-    this.log.tell({ audit, who, ...what, ...factsOf(visit, status) });
+    this.log.tell({ audit, subject, ...what, ...factsOf(visit, status) });
   }
 
-  /** Records a completed request, with one record per permission used. `who` is evaluated lazily. */
-  done(who: () => string, visit: Visit, call: Call, status: number | undefined): void {
+  /** Records a completed request, with one record per permission used. `subject` is evaluated lazily. */
+  done(subject: () => string, visit: Visit, call: Call, status: number | undefined): void {
     const { level } = this.log;
     // A request that was admitted and later denied has already been recorded.
     const isDenied = status === 401 || status === 403;
@@ -48,7 +48,7 @@ export class Auditor {
     for (const need of needsOf(call)) {
       if (level === 'writes' && !isWrite(need)) continue;
       const what = { verb: need.verb, ...namesOf(need) };
-      this.log.tell({ audit: 'done', who: who(), ...what, ...factsOf(visit, status) });
+      this.log.tell({ audit: 'allowed', subject: subject(), ...what, ...factsOf(visit, status) });
     }
   }
 }

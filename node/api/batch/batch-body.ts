@@ -1,6 +1,7 @@
 /** Parses the body of a batch request. One malformed operation rejects the whole batch. */
 import { keyBytesMost } from '../../../core/limits.js';
 import type { Limits } from '../../../core/limits.js';
+import { withCurrentNames } from '../../service/legacy-names.js';
 import { batchItemsMax } from '../../service/operations/batch.js';
 import type { BatchItem } from '../../service/operations/batch.js';
 import { getCommand } from '../../service/operations/get.js';
@@ -41,7 +42,7 @@ export function parseBatch(body: Uint8Array, idempotencyKey: string, limits: Lim
   return rows.map((row: unknown, index) => {
     const where = `operation ${index}`;
     return parseItem(
-      objectIn(row, where),
+      withCurrentNames(objectIn(row, where), where),
       where,
       idempotencyKey === '' ? '' : `${idempotencyKey}#${index}`,
       limits,

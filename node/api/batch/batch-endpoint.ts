@@ -79,7 +79,7 @@ function itemJson(result: BatchItemResult): ItemJson {
   switch (result.type) {
     case 'found': {
       const { version, contentType, value } = result.row;
-      const type = contentType === '' ? {} : { type: contentType };
+      const type = contentType === '' ? {} : { contentType };
       return { status: 200, ...valueFields(value), ...type, version: formatVersion(version) };
     }
     case 'applied':
@@ -87,7 +87,7 @@ function itemJson(result: BatchItemResult): ItemJson {
         status: result.created ? 201 : 200,
         version: formatVersion(result.version),
         ...timeLeft(result.expiresInMs),
-        ...(result.heldForMs === undefined ? {} : { heldFor: result.heldForMs / 1_000 }),
+        ...(result.heldForMs === undefined ? {} : { claimExpiresIn: result.heldForMs / 1_000 }),
         ...(result.replayed ? { replayed: true } : {}),
       };
     case 'notModified':

@@ -21,7 +21,7 @@ import {
 import { keySchema, safeInteger, tagPattern, ttlSeconds } from './schema-parts.js';
 
 function valueResponses(content: object | null): Record<string, object> {
-  const times = { 'Kvorum-Stale-Ms': stale, 'Kvorum-Waited': waited, 'Kvorum-Expires-In': expiresIn };
+  const times = { 'Kvorum-Stale-Ms': stale, 'Kvorum-Waited-Seconds': waited, 'Kvorum-Expires-In': expiresIn };
   const headers = { ETag: requiredEtag, ...times };
   return {
     '200': { description: 'The value.', headers, ...(content === null ? {} : { content }) },
@@ -40,12 +40,12 @@ const timeToLive = query(
     pattern: '^(keep|0[.]0*[1-9][0-9]*|([1-9][0-9]{0,7}|[12][0-9]{8}|3[01][0-9]{7})([.][0-9]+)?)$',
   },
 );
-const owner = query('with', 'Another key of the same {tag}: this one ends with it.', {
+const owner = query('owner', 'Another key of the same {tag}: this one ends with it.', {
   ...keySchema,
   pattern: tagPattern,
 });
 const pastVersion = query('version', 'The value that the key had in this version.', versionParameter);
-const withTime = query('expires', 'With the header `Kvorum-Expires-In`.', {
+const withTime = query('includeTtl', 'With the header `Kvorum-Expires-In`.', {
   type: 'boolean',
   default: false,
 });
@@ -65,8 +65,8 @@ const raw = { schema: { type: 'string', contentMediaType: 'application/octet-str
 const rawContent = { 'application/octet-stream': raw, '*/*': raw };
 const receiptResponse = (description: string) => ({
   description,
-  headers: { ETag: requiredEtag, 'Idempotency-Replayed': replayed, 'Kvorum-Waited': waited },
-  content: { 'application/json': { schema: { $ref: '#/components/schemas/Receipt' } } },
+  headers: { ETag: requiredEtag, 'Idempotency-Replayed': replayed, 'Kvorum-Waited-Seconds': waited },
+  content: { 'application/json': { schema: { $ref: '#/components/schemas/WriteResult' } } },
 });
 
 const postOperation = (by: string) => ({
@@ -83,8 +83,8 @@ const postOperation = (by: string) => ({
       'Instead of `increment`: extends an existing TTL or claim to this many seconds.',
       ttlSeconds,
     ),
-    query('append', 'Instead: the body is a job of the queue that the key names, as `{jobs}/`.', flag),
-    query('delay', 'With `append`: seconds before the job can be claimed.', {
+    query('enqueue', 'Instead: the body is a job of the queue that the key names, as `{jobs}/`.', flag),
+    query('delay', 'With `enqueue`: seconds before the job can be claimed.', {
       type: 'number',
       minimum: 0,
       maximum: delaySecondsMax,
@@ -111,7 +111,7 @@ const postOperation = (by: string) => ({
     '200': {
       description: 'The new number; or what the value has.',
       headers: { ETag: requiredEtag, 'Idempotency-Replayed': replayed },
-      content: { 'application/json': { schema: { $ref: '#/components/schemas/Incremented' } } },
+      content: { 'application/json': { schema: { $ref: '#/components/schemas/IncrementResult' } } },
     },
     ...writing,
     ...problems('not-an-integer', 'out-of-bounds', 'upgrade-not-finalized', 'precondition-required'),
@@ -161,7 +161,7 @@ export const keyOperations = (parameter: object, by: string) => ({
         headers: {
           'Kvorum-Version': {
             required: true,
-            description: 'The version of the removal, for `atLeast`.',
+            description: 'The version of the removal, for `minVersion`.',
             schema: { type: 'string', pattern: '^[1-9][0-9]*-[1-9][0-9]*$' },
           },
           'Idempotency-Replayed': replayed,

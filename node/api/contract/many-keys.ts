@@ -70,7 +70,7 @@ export const listOperations = {
         maxLength: delimiterBytesMax,
       }),
       query('values', 'With their values, up to 8 MiB.', flag),
-      query('expires', 'With the seconds that keys have which end by themselves.', flag),
+      query('includeTtl', 'With the seconds that keys have which end by themselves.', flag),
       query('count', 'How many there are, and nothing else.', flag),
       query('consistency', '`eventual`: any replica may answer.', {
         ...text,
@@ -91,7 +91,10 @@ export const listOperations = {
       requestId,
     ],
     responses: {
-      '200': { description: 'How many were deleted, and whether that is all.', content: json('Deleted') },
+      '200': {
+        description: 'How many were deleted, and whether that is all.',
+        content: json('DeleteRangeResult'),
+      },
       ...reading,
       ...problems('outcome-unknown', 'disk-full'),
     },
@@ -112,7 +115,7 @@ export const historyOperations = {
       }),
       query('after', 'Continues after the previous page.', { ...text, pattern: '^[1-9][0-9]{0,14}$' }),
       query('values', 'With their values.', flag),
-      query('expires', 'Marks the versions that had a TTL or an owner as `expiring`.', flag),
+      query('includeTtl', 'Marks the versions that had a TTL or an owner as `expiring`.', flag),
       requestId,
     ],
     responses: { '200': { description: 'The versions.', content: json('History') }, ...reading },
@@ -155,7 +158,7 @@ export const transactionOperations = {
       '200': {
         description: 'All is applied, and what was asked for is read.',
         headers: { 'Idempotency-Replayed': replayed },
-        content: json('Transacted'),
+        content: json('TransactionResult'),
       },
       ...writing,
       ...problems(
@@ -186,7 +189,7 @@ export const watchOperations = {
         items: prefixSchema,
       }),
       query('values', 'With their values.', flag),
-      query('initial', 'First the state, as events, then `live`. Not with `wait`.', flag),
+      query('initial', 'First the state, as events, then `synced`. Not with `wait`.', flag),
       query('since', 'The cursor from which to resume.', {
         ...text,
         pattern: '^[0-9]+[.][A-Za-z0-9_-]+$',
@@ -201,7 +204,7 @@ export const watchOperations = {
     ],
     responses: {
       '200': {
-        description: 'Server-sent events `put`, `delete`, `live`, `reset` and `gap`; or one answer.',
+        description: 'Server-sent events `put`, `delete`, `synced`, `reset` and `gap`; or one answer.',
         content: { 'text/event-stream': { schema: text }, ...json('Changes') },
       },
       ...reading,
@@ -216,14 +219,14 @@ const importing = (operationId: string) => ({
   parameters: [
     query('partial', 'The file need not have the last line of an export.', flag),
     query(
-      'existing',
+      'onConflict',
       'Compares each row with what is there, and writes where there is no key; `replace`: also where it has another value.',
-      { ...text, enum: ['keep', 'replace'] },
+      { ...text, enum: ['skip', 'overwrite'] },
     ),
-    query('dryRun', 'With `existing`: only tells what would be written.', flag),
+    query('dryRun', 'With `onConflict`: only tells what would be written.', flag),
     query(
       'missingOwner',
-      'Lists the rows whose owner does not exist in `ownerlessLines`, instead of failing.',
+      'Lists the rows whose owner does not exist in `ownerMissingLines`, instead of failing.',
       {
         ...text,
         enum: ['report'],
@@ -233,7 +236,7 @@ const importing = (operationId: string) => ({
   ],
   requestBody: { required: true, content: lines },
   responses: {
-    '200': { description: 'All is stored.', content: json('Imported') },
+    '200': { description: 'All is stored.', content: json('ImportResult') },
     ...problems(
       'invalid-import',
       'import-interrupted',

@@ -106,8 +106,8 @@ export const openApiDocument = {
         },
       },
     },
-    '/openapi.json': view('getContract', 'This document, in OpenAPI 3.1', 'Contract'),
-    '/openapi-3.0.json': view('getContract30', 'This document, in OpenAPI 3.0.3', 'Contract'),
+    '/openapi.json': view('getOpenApiDocument', 'This document, in OpenAPI 3.1', 'OpenApiDocument'),
+    '/openapi-3.0.json': view('getOpenApiDocument30', 'This document, in OpenAPI 3.0.3', 'OpenApiDocument'),
     '/': view('getIndex', 'What there is', 'Index'),
   }),
   components: {

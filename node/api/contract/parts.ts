@@ -23,7 +23,7 @@ export const waited = {
   schema: { type: 'string', pattern: '^[0-9]+[.][0-9]+$' },
 };
 export const expiresIn = {
-  description: 'With `expires=true`, of a key that ends by itself: the seconds that it has.',
+  description: 'With `includeTtl=true`, of a key that ends by itself: the seconds that it has.',
   schema: { type: 'string', pattern: '^[0-9]+([.][0-9]+)?$' },
 };
 const requestIdSent = {
@@ -58,8 +58,8 @@ function problemHeaders(status: number): Record<string, object> {
 
 function ownHeaders(status: number): Record<string, object> {
   if (status === 429 || status === 503 || status === 507) return { 'Retry-After': retryAfter };
-  if (status === 412) return { ETag: etag, 'Kvorum-Waited': waited };
-  if (status === 404) return { 'Kvorum-Stale-Ms': stale, 'Kvorum-Waited': waited };
+  if (status === 412) return { ETag: etag, 'Kvorum-Waited-Seconds': waited };
+  if (status === 404) return { 'Kvorum-Stale-Ms': stale, 'Kvorum-Waited-Seconds': waited };
   if (status === 401) return { 'WWW-Authenticate': { required: true, schema: { type: 'string' } } };
   if (status === 405) return { Allow: { required: true, schema: { type: 'string' } } };
   return {};
@@ -139,7 +139,7 @@ export const readParameters = [
     enum: ['linearizable', 'eventual'],
     default: 'linearizable',
   }),
-  query('atLeast', 'A version: any replica may answer that has got that far.', versionParameter),
+  query('minVersion', 'A version: any replica may answer that has got that far.', versionParameter),
   ifMatch,
   ifNoneMatch,
   requestId,

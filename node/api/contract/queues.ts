@@ -63,10 +63,10 @@ export const claimOperations = {
     responses: {
       '200': {
         description: 'The job. `DELETE` with its version in `If-Match` completes it.',
-        headers: { ETag: requiredEtag, 'Idempotency-Replayed': replayed, 'Kvorum-Waited': waited },
-        content: json('Claimed'),
+        headers: { ETag: requiredEtag, 'Idempotency-Replayed': replayed, 'Kvorum-Waited-Seconds': waited },
+        content: json('ClaimResult'),
       },
-      '204': { description: 'No job is available.', headers: { 'Kvorum-Waited': waited } },
+      '204': { description: 'No job is available.', headers: { 'Kvorum-Waited-Seconds': waited } },
       ...writing,
       ...problems('upgrade-not-finalized', 'ttl-expired'),
     },
@@ -92,7 +92,7 @@ export const redriveOperations = {
       '200': {
         description: 'The job is in its queue again, under the returned key.',
         headers: { ETag: requiredEtag, 'Idempotency-Replayed': replayed },
-        content: json('Receipt'),
+        content: json('WriteResult'),
       },
       ...writing,
       ...problems('key-not-found'),

@@ -19,12 +19,12 @@ const onlyTrue = { type: 'boolean', enum: [true] };
 const properties: Record<string, object> = {
   key: keySchema,
   value: { ...text, description: 'The value, if it is text.' },
-  base64: {
+  valueBase64: {
     ...text,
     description: 'The value, if it is binary.',
     pattern: '^([A-Za-z0-9+/]{4})*([A-Za-z0-9+/]{2}==|[A-Za-z0-9+/]{3}=)?$',
   },
-  type: {
+  contentType: {
     ...text,
     description: 'The content type of the value.',
     maxLength: 255,
@@ -45,7 +45,7 @@ const properties: Record<string, object> = {
     maximum: ttlSecondsMax,
     pattern: '^keep$',
   },
-  with: {
+  owner: {
     ...keySchema,
     description: 'The owner: another key of the same {tag}, with which this key expires.',
   },
@@ -75,7 +75,7 @@ function when(name: string, value: unknown, then: object): object {
   return { if: { required: [name], properties: { [name]: { enum: [value] } } }, then };
 }
 
-const hasValue = atLeastOne(['value', 'base64']);
+const hasValue = atLeastOne(['value', 'valueBase64']);
 const numericTtl = { properties: { ttl: { type: 'number' } } };
 const tagged = { pattern: tagPattern };
 
@@ -83,7 +83,7 @@ const tagged = { pattern: tagPattern };
 const rulesByOp: Record<string, object[] | undefined> = {
   put: [
     hasValue,
-    { if: { required: ['with'] }, then: { properties: { key: tagged, with: tagged } } },
+    { if: { required: ['owner'] }, then: { properties: { key: tagged, owner: tagged } } },
     { if: { properties: { ttl: { enum: ['keep'] } } }, else: numericTtl },
     when('ttl', 'keep', {
       properties: { ifAbsent: { enum: [false] }, ifNoneMatch: { not: { enum: ['*'] } } },
@@ -91,7 +91,7 @@ const rulesByOp: Record<string, object[] | undefined> = {
   ],
   renew: [numericTtl, { required: ['ttl', 'ifMatch'] }],
   increment: [numericTtl, { required: ['by'] }],
-  append: [hasValue, { properties: { key: { ...tagged, maxLength: queueBytesMax } } }],
+  enqueue: [hasValue, { properties: { key: { ...tagged, maxLength: queueBytesMax } } }],
 };
 
 function operationSchema(fieldsByOp: Readonly<Record<string, readonly string[]>>): object {
@@ -105,7 +105,7 @@ function operationSchema(fieldsByOp: Readonly<Record<string, readonly string[]>>
     required: ['op', 'key'],
     additionalProperties: false,
     allOf: [
-      ...[['value', 'base64'], ['ttl', 'with'], conditionFields].flatMap(atMostOne),
+      ...[['value', 'valueBase64'], ['ttl', 'owner'], conditionFields].flatMap(atMostOne),
       ...Object.entries(fieldsByOp).map(([op, fields]) =>
         when('op', op, { allOf: [{ propertyNames: { enum: ['op', ...fields] } }, ...(rulesByOp[op] ?? [])] }),
       ),

@@ -24,7 +24,7 @@ export const keySchema = { ...prefixSchema, minLength: 1 } as const;
 
 export const valueForms = {
   value: { ...text, description: 'The value, if it is valid UTF-8.' },
-  base64: { ...text, description: 'The value, if it is binary.' },
+  valueBase64: { ...text, description: 'The value, if it is binary.' },
 };
 
 /** Returns an object schema that allows additional properties, because a later release may add some. */

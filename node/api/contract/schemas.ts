@@ -8,7 +8,7 @@ import { requestSchemas } from './request-schemas.js';
 import { count, integer, object, oneOf, text, valueForms, version } from './schema-parts.js';
 import { transferSchemas } from './transfer-schemas.js';
 
-const heldFor = { type: 'number', description: 'Seconds for which nobody else gets the job.' } as const;
+const claimExpiresIn = { type: 'number', description: 'Seconds until the job claim expires.' } as const;
 const attempt = {
   type: 'integer',
   minimum: 1,
@@ -18,12 +18,12 @@ const seconds = { type: 'number', description: 'Seconds until the key ends, unle
 const identity = { id: text, storeId: text };
 
 const transactionRow = object(
-  { key: text, ...valueForms, type: text, version, absent: { type: 'boolean' } },
-  ['value', 'base64', 'type', 'version', 'absent'],
+  { key: text, ...valueForms, contentType: text, version, absent: { type: 'boolean' } },
+  ['value', 'valueBase64', 'contentType', 'version', 'absent'],
 );
 
 export const schemas = {
-  Receipt: object(
+  WriteResult: object(
     {
       key: text,
       version: { ...version, description: 'The value of the ETag, without its quotes.' },
@@ -44,14 +44,24 @@ export const schemas = {
           status: { type: 'integer', description: 'What a request of its own would be answered with.' },
           version: { ...version, description: 'Of a 412: the current one.' },
           ...valueForms,
-          type: text,
+          contentType: text,
           expiresIn: seconds,
-          heldFor,
+          claimExpiresIn,
           replayed: { type: 'boolean' },
           code: text,
           detail: text,
         },
-        ['version', 'value', 'base64', 'type', 'expiresIn', 'heldFor', 'replayed', 'code', 'detail'],
+        [
+          'version',
+          'value',
+          'valueBase64',
+          'contentType',
+          'expiresIn',
+          'claimExpiresIn',
+          'replayed',
+          'code',
+          'detail',
+        ],
       ),
     },
   }),
@@ -65,17 +75,20 @@ export const schemas = {
             key: text,
             prefix: { ...text, description: 'Instead of `key`: there are keys that begin so, a level down.' },
             ...valueForms,
-            type: text,
+            contentType: text,
             version,
             expiresIn: seconds,
           },
-          ['key', 'prefix', 'value', 'base64', 'type', 'version', 'expiresIn'],
+          ['key', 'prefix', 'value', 'valueBase64', 'contentType', 'version', 'expiresIn'],
         ),
       },
-      after: { ...text, description: 'There are more: the next page is asked for with it.' },
+      nextAfter: {
+        ...text,
+        description: 'Present if more may follow. Pass it as `after` to get the next page.',
+      },
       count: { ...count, description: 'Instead of all else, where it was asked for.' },
     },
-    ['keys', 'after', 'count'],
+    ['keys', 'nextAfter', 'count'],
   ),
   History: object(
     {
@@ -88,19 +101,22 @@ export const schemas = {
             version,
             deleted: { type: 'boolean', description: 'It is the deletion of the key.' },
             created: { type: 'boolean', description: 'The key was absent before.' },
-            expiring: { type: 'boolean', description: 'With `expires=true`: it had a TTL or an owner.' },
+            expiring: { type: 'boolean', description: 'With `includeTtl=true`: it had a TTL or an owner.' },
             bytes: { ...count, description: 'Of the value.' },
-            type: text,
+            contentType: text,
             ...valueForms,
           },
-          ['deleted', 'created', 'expiring', 'bytes', 'type', 'value', 'base64'],
+          ['deleted', 'created', 'expiring', 'bytes', 'contentType', 'value', 'valueBase64'],
         ),
       },
-      after: { ...text, description: 'There may be older ones: they are asked for with it.' },
+      nextAfter: {
+        ...text,
+        description: 'Present if more may follow. Pass it as `after` to get the next page.',
+      },
     },
-    ['after'],
+    ['nextAfter'],
   ),
-  Deleted: object(
+  DeleteRangeResult: object(
     {
       deleted: count,
       complete: { type: 'boolean', description: 'False: there are more, ask again.' },
@@ -108,41 +124,45 @@ export const schemas = {
     },
     ['deleted', 'complete', 'count'],
   ),
-  Incremented: object(
+  IncrementResult: object(
     {
       ...{ key: text, value: integer, version, partition: count, epoch: count, acks: count },
-      ...{ expiresIn: seconds, heldFor },
+      ...{ expiresIn: seconds, claimExpiresIn },
       deadLettered: {
         type: 'boolean',
         description: 'A release moved the job to `key`, in the dead-letter queue.',
       },
     },
-    ['value', 'partition', 'epoch', 'acks', 'expiresIn', 'heldFor', 'deadLettered'],
+    ['value', 'partition', 'epoch', 'acks', 'expiresIn', 'claimExpiresIn', 'deadLettered'],
   ),
-  Claimed: object({ key: text, ...valueForms, type: text, version, heldFor, attempt }, [
+  ClaimResult: object({ key: text, ...valueForms, contentType: text, version, claimExpiresIn, attempt }, [
     'value',
-    'base64',
-    'type',
+    'valueBase64',
+    'contentType',
     'attempt',
   ]),
-  Transacted: object(
+  TransactionResult: object(
     {
       version: { ...version, description: 'Of all keys that it changed.' },
-      numbers: { type: 'array', items: integer, description: 'Of its increments.' },
-      appended: { type: 'array', items: text, description: 'The keys of the jobs that it made.' },
+      incrementResults: {
+        type: 'array',
+        items: integer,
+        description: 'The value after each increment, in order.',
+      },
+      enqueued: { type: 'array', items: text, description: 'The keys of the enqueued jobs, in order.' },
       rows: { type: 'array', items: transactionRow, description: 'Of `read`.' },
       truncated: {
         type: 'boolean',
         description: 'This is a retry, and the rows were too large to be stored.',
       },
     },
-    ['version', 'numbers', 'appended', 'truncated'],
+    ['version', 'incrementResults', 'enqueued', 'truncated'],
   ),
   Changes: object({
     changes: {
       type: 'array',
-      items: object({ key: text, ...valueForms, type: text, version, deleted: { type: 'boolean' } }, [
-        ...['value', 'base64', 'type', 'deleted'],
+      items: object({ key: text, ...valueForms, contentType: text, version, deleted: { type: 'boolean' } }, [
+        ...['value', 'valueBase64', 'contentType', 'deleted'],
       ]),
     },
     cursor: { ...text, description: 'For `since`.' },
@@ -184,7 +204,7 @@ export const schemas = {
       }),
     },
   }),
-  Contract: { type: 'object', required: ['openapi', 'paths'] },
+  OpenApiDocument: { type: 'object', required: ['openapi', 'paths'] },
   Probe: object({ status: oneOf('ok') }),
   Index: object({
     name: text,

@@ -30,13 +30,13 @@ export class HistoryEndpoint implements Endpoint<HistoryCommand> {
   }
 
   accept(_head: RequestHead, { path, query }: SplitTarget): HistoryCommand {
-    const parameters = parseQuery(query, ['key', 'limit', 'after', 'values', 'expires']);
+    const parameters = parseQuery(query, ['key', 'limit', 'after', 'values', 'includeTtl']);
     const key = keyOf(path, parameters, keyBytesMost, `${path}/`);
     const limit = numberIn(parameters, 'limit') ?? limitUsual;
     if (limit > limitMax) throw malformed(`limit is at most ${limitMax}`);
     const throughSeq = numberIn(parameters, 'after') ?? 0;
     const asked = { key, version: null, throughSeq, limit, hasValues: flagIn(parameters, 'values') };
-    return { type: 'history', query: asked, withExpiry: flagIn(parameters, 'expires') };
+    return { type: 'history', query: asked, withExpiry: flagIn(parameters, 'includeTtl') };
   }
 
   perform(
@@ -57,7 +57,7 @@ function historyReply({ query: { key, hasValues } }: HistoryCommand, result: Ver
     ...rowOf(change, hasValues),
     ...(result.expiring?.has(change) === true ? { expiring: true } : {}),
   }));
-  const after = nextSeq === 0 ? {} : { after: String(nextSeq) };
+  const after = nextSeq === 0 ? {} : { nextAfter: String(nextSeq) };
   return jsonReply({ key: Buffer.from(key).toString('utf8'), versions, ...after });
 }
 
@@ -65,7 +65,7 @@ function rowOf(change: PastChange, hasValue: boolean): object {
   const { isDelete, created, contentType, valueBytes, value } = change;
   const version = formatVersion(change.version);
   if (isDelete) return { version, deleted: true };
-  const type = contentType === '' ? {} : { type: contentType };
+  const type = contentType === '' ? {} : { contentType };
   const first = created ? { created } : {};
   return { version, ...first, bytes: valueBytes, ...type, ...(hasValue ? valueFields(value) : {}) };
 }

@@ -17,7 +17,7 @@ import { GaveWay, ImportPlaces } from './import-places.js';
 import { throttled, waitForCapacity } from './throttled-body.js';
 
 export const importPath = '/v1/import';
-export const importParameters = ['partial', 'existing', 'dryRun', 'missingOwner'];
+export const importParameters = ['partial', 'onConflict', 'dryRun', 'missingOwner'];
 const discardForMs = 2_000;
 
 interface ImportServices {
@@ -78,12 +78,13 @@ function parseOptions(request: Request): RequestOptions {
     ifNoneMatch: request.get('If-None-Match') ?? null,
   });
   const parameters = parseQuery(splitTarget(request.originalUrl).query, importParameters);
-  const existing = parameters.get('existing') ?? null;
+  const onConflict = parameters.get('onConflict');
   const missingOwner = parameters.get('missingOwner');
   const isDryRun = flagIn(parameters, 'dryRun');
-  if (existing !== null && existing !== 'keep' && existing !== 'replace')
-    throw new KvorumError('malformed-query', 'existing must be keep or replace');
-  if (isDryRun && existing === null) throw new KvorumError('malformed-query', 'dryRun requires existing');
+  if (onConflict !== undefined && onConflict !== 'skip' && onConflict !== 'overwrite')
+    throw new KvorumError('malformed-query', 'onConflict must be skip or overwrite');
+  const existing = onConflict === undefined ? null : onConflict === 'skip' ? 'keep' : 'replace';
+  if (isDryRun && existing === null) throw new KvorumError('malformed-query', 'dryRun requires onConflict');
   if (missingOwner !== undefined && missingOwner !== 'report')
     throw new KvorumError('malformed-query', 'missingOwner must be report');
   const isPartial = flagIn(parameters, 'partial');
@@ -91,15 +92,16 @@ function parseOptions(request: Request): RequestOptions {
 }
 
 function formatResult(result: ImportResult, { existing, reportsOwnerless }: RequestOptions): object {
-  const { stored, counts, samples, ownerlessLines } = result;
-  const { created, replaced, equal, kept } = counts;
-  const ownerless = ownerlessLines.length;
-  const skipped = Object.entries({ expired: counts.expired, conflicts: counts.conflict, ownerless });
+  const { stored, counts, samples, ownerMissingLines } = result;
+  const { created, replaced, equal: unchanged, kept: skipped } = counts;
+  const sampleKeys = { created: samples.created, replaced: samples.replaced, skipped: samples.kept };
+  const ownerMissing = ownerMissingLines.length;
+  const notStored = Object.entries({ expired: counts.expired, conflicts: counts.conflict, ownerMissing });
   return {
     rows: stored,
-    ...Object.fromEntries(skipped.filter(([, count]) => count > 0)),
-    ...(existing === null ? {} : { created, replaced, equal, kept, ownerless, some: samples }),
-    ...(reportsOwnerless ? { ownerlessLines } : {}),
+    ...Object.fromEntries(notStored.filter(([, count]) => count > 0)),
+    ...(existing === null ? {} : { created, replaced, unchanged, skipped, ownerMissing, sampleKeys }),
+    ...(reportsOwnerless ? { ownerMissingLines } : {}),
   };
 }
 

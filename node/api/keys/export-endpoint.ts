@@ -67,7 +67,7 @@ function pageReply({ rows, omitted, after }: ExportPage): Reply {
   return jsonReply({
     keys: rows,
     omitted,
-    after: after === null ? undefined : Buffer.from(after).toString(),
+    nextAfter: after === null ? undefined : Buffer.from(after).toString(),
   });
 }
 

@@ -24,7 +24,7 @@ export const rowsMax = 1_000;
 export const rangeParameters = ['prefix', 'start', 'end'];
 export const listParameters = [
   ...rangeParameters,
-  ...['after', 'limit', 'reverse', 'delimiter', 'values', 'count', 'consistency', 'expires'],
+  ...['after', 'limit', 'reverse', 'delimiter', 'values', 'count', 'consistency', 'includeTtl'],
 ];
 
 export const deletionParameters = [...rangeParameters, 'all', 'dryRun'];
@@ -48,7 +48,7 @@ function rangeIn(parameters: Parameters): { range: KeyRange; prefix: Uint8Array 
 }
 
 export function listCallIn(parameters: Parameters): ListCommand {
-  return { type: 'list', query: listQueryIn(parameters), withExpiry: flagIn(parameters, 'expires') };
+  return { type: 'list', query: listQueryIn(parameters), withExpiry: flagIn(parameters, 'includeTtl') };
 }
 
 export function listQueryIn(parameters: Parameters): RangeQuery {

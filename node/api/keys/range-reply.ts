@@ -13,7 +13,7 @@ export type RangeFailure = Exclude<RangeResult, { type: 'found' }>;
 
 export function jsonRow({ key, version, contentType, value }: RangeRow, hasValue: boolean): object {
   if (version === null) return { prefix: textOf(key) };
-  const type = contentType === '' ? {} : { type: contentType };
+  const type = contentType === '' ? {} : { contentType };
   return {
     key: textOf(key),
     ...(hasValue ? valueFields(value) : {}),
@@ -28,7 +28,7 @@ export function listReply({ query: { wanted } }: ListCommand, result: ListResult
   const { rows, count, after } = result;
   if (wanted === 'count') return jsonReply({ count });
   const keys = rows.map((row) => ({ ...jsonRow(row, wanted === 'values'), ...timeLeft(row.leftMs) }));
-  return jsonReply(after === null ? { keys } : { keys, after: textOf(after) });
+  return jsonReply(after === null ? { keys } : { keys, nextAfter: textOf(after) });
 }
 
 export function failureReply(failure: RangeFailure): Reply {

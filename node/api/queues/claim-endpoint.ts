@@ -98,5 +98,5 @@ function claimReply({ ttlMs }: ClaimCommand, result: ClaimResult): Reply {
   if (result.type !== 'applied') return rejectionReply(result);
   const { job, attempt, version } = result;
   const headers = ['ETag', `"${formatVersion(version)}"`, ...replayedField(result)];
-  return json(200, { ...rowJson(job), heldFor: ttlMs / 1_000, attempt }, headers);
+  return json(200, { ...rowJson(job), claimExpiresIn: ttlMs / 1_000, attempt }, headers);
 }

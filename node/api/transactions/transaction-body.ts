@@ -3,6 +3,7 @@ import { keyBytesMost } from '../../../core/limits.js';
 import type { Limits } from '../../../core/limits.js';
 import { delaySecondsMax } from '../../../core/protocol/queue.js';
 import { transactionItemsMax } from '../../../core/protocol/transaction.js';
+import { withCurrentNames } from '../../service/legacy-names.js';
 import type { Append } from '../../service/operations/append.js';
 import type { Increment } from '../../service/operations/increment.js';
 import type { TransactionCommand, TransactionWrite } from '../../service/operations/transaction.js';
@@ -26,7 +27,7 @@ export const transactionFields = {
   put: putFields,
   delete: deleteFields,
   increment: ['key', 'by', 'min', 'max', 'ttl', ...conditionFields],
-  append: ['key', 'value', 'base64', 'type', 'delay'],
+  enqueue: ['key', 'value', 'valueBase64', 'contentType', 'delay'],
 };
 
 /** Returns the command that a body describes. Throws `KvorumError`. */
@@ -68,7 +69,8 @@ function parseIf(row: Fields, where: string): TransactionCommand['conditions'][n
   return { key, version: parsed, exists: true };
 }
 
-function parseWrite(row: Fields, where: string, limits: Limits): TransactionWrite {
+function parseWrite(fields: Fields, where: string, limits: Limits): TransactionWrite {
+  const row = withCurrentNames(fields, where);
   switch (opIn(row, transactionFields, where)) {
     case 'put':
       return parsePut(row, where, limits);
@@ -76,7 +78,7 @@ function parseWrite(row: Fields, where: string, limits: Limits): TransactionWrit
       return parseDelete(row, where);
     case 'increment':
       return parseIncrement(row, where, limits);
-    case 'append':
+    case 'enqueue':
       return parseAppend(row, where, limits);
   }
 }

@@ -31,7 +31,7 @@ const rejections: Record<Rejected['cause'], [ErrorCode, string]> = {
 /** Returns the JSON form of a row that a transaction has read. */
 export function rowJson({ key, version, contentType, value }: TransactionRow): object {
   if (version === null) return { key: textOf(key), absent: true };
-  const type = contentType === '' ? {} : { type: contentType };
+  const type = contentType === '' ? {} : { contentType };
   return { key: textOf(key), ...valueFields(value), ...type, version: formatVersion(version) };
 }
 
@@ -79,8 +79,8 @@ export function transactionReply(_command: unknown, result: TransactionResult): 
   const { numbers, appended, rows, isTruncated } = result;
   const body = {
     ...(result.type === 'applied' ? { version: formatVersion(result.version) } : {}),
-    ...(numbers.length > 0 ? { numbers } : {}),
-    ...(appended.length > 0 ? { appended: appended.map(textOf) } : {}),
+    ...(numbers.length > 0 ? { incrementResults: numbers } : {}),
+    ...(appended.length > 0 ? { enqueued: appended.map(textOf) } : {}),
     rows: rows.map(rowJson),
     ...(isTruncated ? { truncated: true } : {}),
   };

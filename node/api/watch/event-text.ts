@@ -11,7 +11,7 @@ export function changeRow(change: Change, hasValue: boolean): object {
   const row = { key: Buffer.from(key).toString('utf8'), version: formatVersion(version) };
   if (kind === 'delete') return change.isExpired ? { ...row, expired: true } : row;
   if (!hasValue) return row;
-  const type = contentType === '' ? {} : { type: contentType };
+  const type = contentType === '' ? {} : { contentType };
   const { version: last, ...first } = row;
   return { ...first, ...valueFields(value), ...type, version: last };
 }

@@ -62,7 +62,7 @@ export class WatchStream implements ChangeSink, ReplySource {
   }
 
   live(cursor: string): boolean {
-    return this.write([Buffer.from(eventText('live', {}, cursor))]);
+    return this.write([Buffer.from(eventText('synced', {}, cursor))]);
   }
 
   reset(cursor: string): void {

@@ -54,7 +54,7 @@ export interface ImportResult {
   counts: RowWriter['counts'];
   samples: RowWriter['samples'];
   /** The dependent rows that were skipped because their owner is missing. */
-  ownerlessLines: number[];
+  ownerMissingLines: number[];
 }
 
 /** A failed import. Its detail states which rows were stored. */
@@ -134,7 +134,7 @@ export class ImportFile {
 
   private async addLine(bytes: Buffer): Promise<void> {
     const line = (this.lines += 1);
-    if (!isUtf8(bytes)) throw this.invalidLine('invalid UTF-8; use base64 for binary values');
+    if (!isUtf8(bytes)) throw this.invalidLine('invalid UTF-8; use valueBase64 for binary values');
     const text = bytes.toString('utf8').trim();
     if (text === '') return;
     if (this.isComplete) throw this.invalidLine('data follows the trailer');
@@ -191,7 +191,7 @@ export class ImportFile {
     const isPlainPut =
       write.type === 'put' && write.condition.type === 'none' && write.expiry?.type !== 'keep';
     if (existing !== null && !isPlainPut)
-      throw this.invalidLine('a deletion, a condition or "ttl":"keep" does not go with existing=');
+      throw this.invalidLine('a deletion, a condition or "ttl":"keep" cannot be combined with onConflict');
     row.line = line;
     return row;
   }
@@ -274,8 +274,8 @@ export class ImportFile {
       throw this.ownerFailure(`line ${missing.line}: ${problem}`, remaining.length);
     }
     const { stored, counts, samples } = this.writer;
-    const ownerlessLines = remaining.map(({ line }) => line);
-    return { stored, counts, samples, ownerlessLines };
+    const ownerMissingLines = remaining.map(({ line }) => line);
+    return { stored, counts, samples, ownerMissingLines };
   }
 
   private ownerFailure(problem: string, count: number): ImportError {

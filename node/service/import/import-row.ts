@@ -2,6 +2,7 @@
 import type { KvorumError } from '../../../core/errors.js';
 import type { Limits } from '../../../core/limits.js';
 import { hasTag } from '../../../core/ring/hash.js';
+import { withCurrentNames } from '../legacy-names.js';
 import { malformedBody } from '../row-form.js';
 import { deleteFields, parseDelete, parsePut, putFields } from '../write-fields.js';
 import { checkExpiringKey, checkPut, ttlSecondsMax } from '../write.js';
@@ -36,7 +37,8 @@ const shownLength = 60;
  * @param wallMs - The current wall-clock time.
  * @throws KvorumError if the row is invalid.
  */
-export function parseImportRow(fields: Fields, where: string, limits: Limits, wallMs: number): ImportRow {
+export function parseImportRow(row: Fields, where: string, limits: Limits, wallMs: number): ImportRow {
+  const fields = withCurrentNames(row, where);
   const { deleted = false, version = '', expiresAt } = fields;
   if (typeof deleted !== 'boolean') throw malformedBody(where, 'deleted must be true or false');
   if (typeof version !== 'string') throw malformedBody(where, 'version must be a string');

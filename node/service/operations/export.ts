@@ -121,9 +121,9 @@ function formatRow(
   return {
     key: textOf(key),
     ...valueFields(value),
-    type: contentType === '' ? undefined : contentType,
+    contentType: contentType === '' ? undefined : contentType,
     version: version === null ? undefined : formatVersion(version),
-    with: owner === undefined ? undefined : textOf(owner),
+    owner: owner === undefined ? undefined : textOf(owner),
     ttl: isExpiring && owner === undefined ? Math.max(1, leftMs) / 1_000 : undefined,
     expiresAt: isExpiring ? timeAfter(leftMs) : undefined,
     notBefore: delayMs === undefined ? undefined : timeAfter(delayMs),

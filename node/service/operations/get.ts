@@ -63,7 +63,11 @@ export const get: Operation<GetCommand, GetResult> = {
     if (waitMs > 0 && consistency === 'eventual')
       throw invalid('malformed-query', where, 'wait cannot be combined with consistency=eventual');
     if (withExpiry && (waitMs > 0 || atLeast !== null || consistency === 'eventual'))
-      throw invalid('malformed-query', where, 'expires cannot be combined with consistency, atLeast or wait');
+      throw invalid(
+        'malformed-query',
+        where,
+        'includeTtl cannot be combined with consistency, minVersion or wait',
+      );
   },
 
   permissions: ({ key }) => [{ verb: 'read', keys: key }],

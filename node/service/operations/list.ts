@@ -35,7 +35,7 @@ export const list: Operation<ListCommand, ListResult> = {
       throw invalid(
         'malformed-query',
         where,
-        'expires cannot be combined with count, delimiter or consistency',
+        'includeTtl cannot be combined with count, delimiter or consistency',
       );
   },
 

@@ -121,7 +121,10 @@ function checkCounts(command: TransactionCommand): void {
   const counts = [
     [conditions.length, 'conditions, including those in do'],
     [operations.length, 'operations, where a write with ttl or with counts twice'],
-    [operations.filter(({ type }) => type === 'append').length + reads.length, 'appends and reads'],
+    [
+      operations.filter(({ type }) => type === 'append').length + reads.length,
+      'enqueue operations and reads',
+    ],
   ] as const;
   for (const [count, items] of counts)
     if (count > transactionItemsMax)

@@ -156,7 +156,7 @@ describe('permission revocation', () => {
     watch.sink.live();
     const response = await asked;
     revoke();
-    expect(await response.text()).toContain('event: live');
+    expect(await response.text()).toContain('event: synced');
     expect(watch.isStopped).toBe(true);
   });
 

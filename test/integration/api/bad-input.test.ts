@@ -123,9 +123,9 @@ describe('query parameters', () => {
     ['DELETE', '?x', 'unknown-parameter', '"x"'],
     ['GET', '?consistency=strong', 'malformed-query', 'consistency'],
     ['GET', '?consistency=eventual&consistency=eventual', 'malformed-query', 'more than once'],
-    ['GET', '?atLeast=', 'malformed-query', 'atLeast'],
-    ['GET', '?atLeast=1', 'malformed-query', 'atLeast'],
-    ['GET', '?atLeast=%zz', 'malformed-query', 'percent'],
+    ['GET', '?minVersion=', 'malformed-query', 'minVersion'],
+    ['GET', '?minVersion=1', 'malformed-query', 'minVersion'],
+    ['GET', '?minVersion=%zz', 'malformed-query', 'percent'],
   ])('%s %s is rejected as %s', async (method, query, code, named) => {
     const body = method === 'PUT' ? 'x' : null;
     const response = await api.fetch(`/v1/kv/a${query}`, { method, body });

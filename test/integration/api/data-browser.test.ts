@@ -21,7 +21,7 @@ describe('the data browser', () => {
       const text = await response.text();
       if (!name.endsWith('.js')) continue;
       expect(text).not.toContain('sourceMappingURL');
-      for (const [, , imported = ''] of text.matchAll(/(?:from|import)\s*(['"])([^'"\n]+)\1/g)) {
+      for (const [, , imported = ''] of text.matchAll(/(?<![\w-])(?:from|import)\s*(['"])([^'"\n]+)\1/g)) {
         expect(named).toContain(new URL(imported, `http://x/ui/${name}`).pathname.slice('/ui/'.length));
       }
     }

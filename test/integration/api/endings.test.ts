@@ -32,23 +32,23 @@ describe('the remaining TTL', () => {
   it('is returned only on request', async () => {
     await put('session', 'ada', '?ttl=60');
     await put('settled', 'bob');
-    const session = await get('session', '?expires=true');
+    const session = await get('session', '?includeTtl=true');
     const left = Number(session.headers.get('Kvorum-Expires-In'));
     expect(await textOf(session)).toBe('ada');
     expect(left).toBeGreaterThan(50);
     expect(left).toBeLessThanOrEqual(60);
     for (const [key, query] of [
       ['session', ''],
-      ['settled', '?expires=true'],
+      ['settled', '?includeTtl=true'],
     ] as const)
       expect((await get(key, query)).headers.has('Kvorum-Expires-In')).toBe(false);
-    expect((await problemIn('GET', kvPath, await get('absent', '?expires=true'))).status).toBe(404);
+    expect((await problemIn('GET', kvPath, await get('absent', '?includeTtl=true'))).status).toBe(404);
   });
 
   it('is preserved when a value is replaced with ttl=keep', async () => {
     expect(await put('session', 'ada', '?ttl=60')).toMatchObject({ expiresIn: 60 });
     expect((await put('session', 'bob', '?ttl=keep')).expiresIn).toBeGreaterThan(50);
-    expect((await get('session', '?expires=true')).headers.has('Kvorum-Expires-In')).toBe(true);
+    expect((await get('session', '?includeTtl=true')).headers.has('Kvorum-Expires-In')).toBe(true);
     expect(await put('session', 'eve')).not.toHaveProperty('expiresIn');
     expect(await put('session', 'eve', '?ttl=keep')).not.toHaveProperty('expiresIn');
     const long = 'k'.repeat(1_024);
@@ -60,7 +60,7 @@ describe('the remaining TTL', () => {
     await put('b', '2');
     await put('c', '3', '?ttl=60');
     for (const query of ['values=true', 'reverse=true&limit=2']) {
-      const response = await api.fetch(`/v1/keys?expires=true&${query}`);
+      const response = await api.fetch(`/v1/keys?includeTtl=true&${query}`);
       const { keys } = JSON.parse(await textOf(response, '/v1/keys')) as {
         keys: { key: string; expiresIn?: number }[];
       };
@@ -68,7 +68,7 @@ describe('the remaining TTL', () => {
     }
   });
 
-  it.each(['expires=yes', 'expires=true&wait=1', 'expires=true&consistency=eventual', 'version=x'])(
+  it.each(['includeTtl=yes', 'includeTtl=true&wait=1', 'includeTtl=true&consistency=eventual', 'version=x'])(
     'cannot be requested with ?%s',
     async (query) => {
       expect((await problemIn('GET', kvPath, await get('a', `?${query}`))).code).toBe('malformed-query');
@@ -90,8 +90,8 @@ describe('a dependent key', () => {
       ['{w}part', '{w}job'],
       ['{w}alive', '{w}job'],
     ] as const)
-      expect((await tie(key, `with=${encodeURIComponent(owner)}`)).status).toBe(412);
-    const { keys } = JSON.parse(await textOf(await api.fetch('/v1/keys?expires=true'), '/v1/keys')) as {
+      expect((await tie(key, `owner=${encodeURIComponent(owner)}`)).status).toBe(412);
+    const { keys } = JSON.parse(await textOf(await api.fetch('/v1/keys?includeTtl=true'), '/v1/keys')) as {
       keys: object[];
     };
     expect(keys.some((row) => 'expiresIn' in row)).toBe(false);
@@ -103,7 +103,7 @@ describe('a dependent key', () => {
     ['with=%7Bw%7Djob', 'malformed-query'],
     ['with=%7Bw%7Dalive&ttl=5', 'malformed-query'],
     ['with=', 'hash-tag-mismatch'],
-    [`with=%7Bw%7D${'k'.repeat(1_000)}`, 'malformed-key'],
+    [`owner=%7Bw%7D${'k'.repeat(1_000)}`, 'malformed-key'],
   ])('is rejected with ?%s', async (query, code) => {
     expect((await problemIn('PUT', kvPath, await tie('{w}job', query))).code).toBe(code);
   });
@@ -144,11 +144,13 @@ describe('version history', () => {
     const page = async (query: string) =>
       JSON.parse(await textOf(await api.fetch(`/v1/history?${query}`), '/v1/history')) as {
         versions: object[];
-        after?: string;
+        nextAfter?: string;
       };
-    const { versions, after } = await page('key=listed&limit=2&values=true');
+    const { versions, nextAfter } = await page('key=listed&limit=2&values=true');
     expect(versions).toMatchObject([{ bytes: 2, value: '22', created: true }, { deleted: true }]);
-    expect((await page(`key=listed&after=${after}`)).versions).toMatchObject([{ bytes: 1, created: true }]);
+    expect((await page(`key=listed&after=${nextAfter}`)).versions).toMatchObject([
+      { bytes: 1, created: true },
+    ]);
     expect(await page('key=never')).toEqual({ key: 'never', versions: [] });
     const hidden = await api.fetch('/v1/history?key=%00klisted');
     expect((await problemIn('GET', '/v1/history', hidden)).code).toBe('malformed-key');

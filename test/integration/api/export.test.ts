@@ -41,7 +41,7 @@ async function exportRows(query = ''): Promise<ExportRow[]> {
 async function seed(): Promise<void> {
   const kv = client();
   await kv.put('{t}z-owner', 'o', { ttl: 600 });
-  await kv.put('{t}a-dependent', 'd', { with: '{t}z-owner' });
+  await kv.put('{t}a-dependent', 'd', { owner: '{t}z-owner' });
   await kv.put('was-expiring', 'old', { ttl: 600 });
   await kv.put('was-expiring', 'permanent');
 }
@@ -51,8 +51,8 @@ describe('an export', () => {
     const earliest = Date.now() + 600_000;
     await seed();
     const [permanent, dependent, owner] = await exportRows();
-    expect(Object.keys(permanent ?? {})).toEqual(['key', 'value', 'type', 'version']);
-    expect(dependent).toMatchObject({ with: '{t}z-owner', expiresAt: owner?.expiresAt });
+    expect(Object.keys(permanent ?? {})).toEqual(['key', 'value', 'contentType', 'version']);
+    expect(dependent).toMatchObject({ owner: '{t}z-owner', expiresAt: owner?.expiresAt });
     expect(dependent).not.toHaveProperty('ttl');
     expect(owner?.ttl).toBeLessThanOrEqual(600);
     expect(Date.parse(owner?.expiresAt ?? '')).toBeGreaterThanOrEqual(earliest);
@@ -72,11 +72,11 @@ describe('an export', () => {
     for (let after: string | undefined = ''; after !== undefined;) {
       const response = await api.fetch(`/v1/export?limit=1${after && `&after=${encodeURIComponent(after)}`}`);
       const body = Buffer.from(await checkReply('GET', '/v1/export', response)).toString();
-      const page = JSON.parse(body) as { keys: ExportRow[]; after?: string };
+      const page = JSON.parse(body) as { keys: ExportRow[]; nextAfter?: string };
       rows.push(...page.keys);
-      ({ after } = page);
+      after = page.nextAfter;
     }
-    const summary = (all: ExportRow[]) => all.map((row) => [row.key, row.with, 'expiresAt' in row]);
+    const summary = (all: ExportRow[]) => all.map((row) => [row.key, row.owner, 'expiresAt' in row]);
     expect(summary(rows)).toEqual(summary(await exportRows()));
   });
 
@@ -86,10 +86,10 @@ describe('an export', () => {
     const file: string[] = [];
     for await (const chunk of exportKeys(client())) file.push(chunk);
     store.rows.clear();
-    expect(await importKeys(client(), file)).toMatchObject({ rows: 3, expired: 0, ownerless: 0 });
+    expect(await importKeys(client(), file)).toMatchObject({ rows: 3, expired: 0, ownerMissing: 0 });
     const after = await exportRows();
-    expect(after.map((row) => [row.key, row.value, row.with])).toEqual(
-      before.map((row) => [row.key, row.value, row.with]),
+    expect(after.map((row) => [row.key, row.value, row.owner])).toEqual(
+      before.map((row) => [row.key, row.value, row.owner]),
     );
     expect(after[2]?.ttl).toBeLessThanOrEqual(600.01);
     expect(after[2]?.ttl).toBeGreaterThan(300);
@@ -132,9 +132,9 @@ describe('an export', () => {
 describe.each([
   ['an export', () => exportRows(), 'ttl'],
   [
-    'a listing with expires=true',
+    'a listing with includeTtl=true',
     async () =>
-      ((await (await api.fetch('/v1/keys?expires=true&values=true')).json()) as { keys: object[] }).keys,
+      ((await (await api.fetch('/v1/keys?includeTtl=true&values=true')).json()) as { keys: object[] }).keys,
     'expiresIn',
   ],
 ])('%s of a key that changes while it is read', (_name, read, field) => {

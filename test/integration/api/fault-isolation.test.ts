@@ -120,7 +120,7 @@ describe.each(['new', 'known'])(
       ['list', 'list', ['GET', '/v1/keys']],
       ['history', 'history', ['GET', '/v1/history?key=a']],
       ['import', 'write', importRow],
-      ['import that compares', 'read', ['POST', '/v1/import?partial=true&existing=keep', importRow[2]]],
+      ['import that compares', 'read', ['POST', '/v1/import?partial=true&onConflict=skip', importRow[2]]],
     ])('%s', async (_what, name, request) => {
       const token = await maker.token('shop/cart');
       if (kind === 'known') expect(await send(status, token)).toBe(200);

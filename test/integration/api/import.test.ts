@@ -23,12 +23,12 @@ function upload(body: string | Uint8Array, query = ''): Promise<Response> {
 }
 
 async function ttlOf(key: string): Promise<number | null> {
-  const text = (await api.fetch(`/v1/kv/${key}?expires=true`)).headers.get('Kvorum-Expires-In');
+  const text = (await api.fetch(`/v1/kv/${key}?includeTtl=true`)).headers.get('Kvorum-Expires-In');
   return text === null ? null : Math.ceil(Number(text) / 100) * 100;
 }
 
-async function overHttp(rows: object[], { existing }: ImportOptions = {}): Promise<object> {
-  const response = await upload(fileOf(rows), `partial=true${existing ? `&existing=${existing}` : ''}`);
+async function overHttp(rows: object[], { onConflict }: ImportOptions = {}): Promise<object> {
+  const response = await upload(fileOf(rows), `partial=true${onConflict ? `&onConflict=${onConflict}` : ''}`);
   const body = JSON.parse(Buffer.from(await checkReply('PUT', '/v1/import', response)).toString()) as object;
   if ('detail' in body) throw new Error(String(body.detail));
   return body;
@@ -42,18 +42,18 @@ describe.each([
   ['HTTP', overHttp],
   ['the client', overClient],
 ])('an import through %s', (_name, load) => {
-  it.each([undefined, 'keep'] as const)('honors expiry times with existing=%s', async (existing) => {
+  it.each([undefined, 'skip'] as const)('honors expiry times with onConflict=%s', async (onConflict) => {
     const rows = [
       { key: 'ttl', value: '', ttl: 590 },
       { key: 'at', value: '', expiresAt: inSeconds(290) },
       { key: 'earlier-at', value: '', ttl: 590, expiresAt: inSeconds(290) },
       { key: 'earlier-ttl', value: '', ttl: 290, expiresAt: inSeconds(590) },
       { key: 'permanent', value: '', version: '7-1' },
-      { key: '{t}dependent', value: '', with: '{t}expired', expiresAt: inSeconds(-1) },
+      { key: '{t}dependent', value: '', owner: '{t}expired', expiresAt: inSeconds(-1) },
       { key: '{t}expired', value: '', ttl: 590, expiresAt: inSeconds(-1) },
-      { key: '{t}orphan', value: '', with: '{t}gone', expiresAt: inSeconds(590) },
+      { key: '{t}orphan', value: '', owner: '{t}gone', expiresAt: inSeconds(590) },
     ];
-    expect(await load(rows, { existing })).toMatchObject({ rows: 5, expired: 2, ownerless: 1 });
+    expect(await load(rows, { onConflict })).toMatchObject({ rows: 5, expired: 2, ownerMissing: 1 });
     expect(await Promise.all(storedKeys().map(ttlOf))).toEqual([600, 300, 300, 300, null]);
   });
 
@@ -68,24 +68,24 @@ describe.each([
     expect([(await client().get('a'))?.value, await ttlOf('a')]).toEqual(['new', 600]);
   });
 
-  it.each([undefined, 'keep'] as const)(
-    'finds an owner in a later chunk with existing=%s',
-    async (existing) => {
+  it.each([undefined, 'skip'] as const)(
+    'finds an owner in a later chunk with onConflict=%s',
+    async (onConflict) => {
       setThresholds({ importChunkBytes: 10_000 });
-      const rows = [{ key: '{t}a', value: '', with: '{t}z' }, ...filler(1_001), { key: '{t}z', value: '' }];
-      expect(await load(rows, { existing })).toMatchObject({ rows: 1_003 });
-      expect(await (await api.fetch('/v1/export?prefix={t}')).text()).toContain('"with":"{t}z"');
+      const rows = [{ key: '{t}a', value: '', owner: '{t}z' }, ...filler(1_001), { key: '{t}z', value: '' }];
+      expect(await load(rows, { onConflict })).toMatchObject({ rows: 1_003 });
+      expect(await (await api.fetch('/v1/export?prefix={t}')).text()).toContain('"owner":"{t}z"');
     },
   );
 
   it('keeps the last row of a key whose earlier row waits for its owner', async () => {
-    const first = { key: '{t}a', value: 'first', with: '{t}z' };
+    const first = { key: '{t}a', value: 'first', owner: '{t}z' };
     await load([first, ...filler(1_000), { key: '{t}a', value: 'last' }, { key: '{t}z', value: '' }]);
     expect((await client().get('{t}a'))?.value).toBe('last');
   });
 
   it('stores the other rows and fails if a permanent owner is missing', async () => {
-    const rows = [...filler(2), { key: '{t}a', value: '', with: '{t}z' }];
+    const rows = [...filler(2), { key: '{t}a', value: '', owner: '{t}z' }];
     await expect(load(rows)).rejects.toThrow(
       /ine 3: the owner of "\{t\}a".*1 dependent rows were not stored.*2/,
     );
@@ -113,12 +113,12 @@ describe('an invalid file', () => {
     ['a field from the prototype', '{"key":"b","value":"","__proto__":{}}', 'unknown field "__proto__"'],
     ['a deletion with a value', '{"key":"b","deleted":true,"value":""}', 'unknown field "value"'],
     ['a string for a flag', '{"key":"b","deleted":"true"}', 'deleted must be'],
-    ['two values', '{"key":"b","value":"","base64":""}', 'base64'],
-    ['invalid base64', '{"key":"b","base64":"a"}', 'base64'],
+    ['two values', '{"key":"b","value":"","valueBase64":""}', 'valueBase64'],
+    ['invalid base64', '{"key":"b","valueBase64":"a"}', 'valueBase64'],
     ['a TTL of zero', '{"key":"b","value":"","ttl":0}', 'ttl must be'],
     ['a time without a zone', '{"key":"b","value":"","expiresAt":"2030-01-01T00:00:00"}', 'expiresAt'],
     ['a date that does not exist', '{"key":"b","value":"","expiresAt":"2030-02-30T00:00:00Z"}', 'expiresAt'],
-    ['an owner with another tag', '{"key":"{a}b","value":"","with":"{b}c"}', 'same {tag}'],
+    ['an owner with another tag', '{"key":"{a}b","value":"","owner":"{b}c"}', 'same {tag}'],
     ['an array', '[]', 'not a JSON object'],
     ['half a line', '{"key":"b","va', 'not a JSON object'],
     ['no trailer', '', 'truncated'],
@@ -144,7 +144,7 @@ describe('an invalid file', () => {
 
 describe('dependent keys', () => {
   const dependents = (length: number, value: string) => [
-    ...Array.from({ length }, (_, at) => ({ key: `{t}a${at}`, value, with: '{t}z' })),
+    ...Array.from({ length }, (_, at) => ({ key: `{t}a${at}`, value, owner: '{t}z' })),
     { key: '{t}z', value: '' },
   ];
 
@@ -218,7 +218,7 @@ describe('verifyExport', () => {
     await overHttp(['same', 'different', 'permanent'].map((key) => ({ key, value: 'x' })));
     await overHttp([{ key: 'expiring', value: 'x', ttl: 600 }]);
     const rows = [
-      { key: 'same', base64: btoa('x') },
+      { key: 'same', valueBase64: btoa('x') },
       { key: 'absent', value: 'x' },
       { key: 'different', value: 'y' },
       ...['permanent', 'expiring'].map((key) => ({ key, value: 'x', expiresAt: inSeconds(600) })),
@@ -258,8 +258,8 @@ it.each([1, 2 ** 23])(
   async (importChunkBytes) => {
     setThresholds({ importChunkBytes });
     const body = fileOf([
-      { key: '{t}a', value: 'first', with: '{t}owner' },
-      { key: '{t}b', value: 'dependent', with: '{t}owner' },
+      { key: '{t}a', value: 'first', owner: '{t}owner' },
+      { key: '{t}b', value: 'dependent', owner: '{t}owner' },
       { key: '{t}a', value: 'last' },
       { key: '{t}owner', value: '' },
     ]);
@@ -274,21 +274,21 @@ it.each([1, 2 ** 23])(
 );
 
 it('replaces keys that differ only in their kind of expiry', async () => {
-  const kinds = [{}, { ttl: 600 }, { with: '{t}a' }, { with: '{t}b' }];
+  const kinds = [{}, { ttl: 600 }, { owner: '{t}a' }, { owner: '{t}b' }];
   await overHttp(['{t}a', '{t}b'].map((key) => ({ key, value: '' })));
   for (const before of kinds)
     for (const after of kinds) {
       await overHttp([{ key: '{t}k', value: 'x', ...before }]);
-      const replace = () => overHttp([{ key: '{t}k', value: 'x', ...after }], { existing: 'replace' });
+      const replace = () => overHttp([{ key: '{t}k', value: 'x', ...after }], { onConflict: 'overwrite' });
       expect(await replace()).toMatchObject({ replaced: before === after ? 0 : 1 });
-      expect(await replace()).toMatchObject({ equal: 1 });
+      expect(await replace()).toMatchObject({ unchanged: 1 });
     }
 });
 
 it('reports a dependent key that has lost its owner as different', async () => {
   const rows = [
     { key: '{t}o', value: '' },
-    ...['{t}a', '{t}b'].map((key) => ({ key, value: '', with: '{t}o' })),
+    ...['{t}a', '{t}b'].map((key) => ({ key, value: '', owner: '{t}o' })),
   ];
   await overHttp([...rows, { key: '{t}b', value: '' }]);
   expect(await verifyExport([fileOf(rows)], { partial: true, against: client() })).toMatchObject({

@@ -113,7 +113,7 @@ describe('GET and HEAD', () => {
     expect(api.store.reads.at(-1)).toMatchObject({ consistency: 'eventual', atLeast: null });
     const linearizable = await request('GET', {}, '?consistency=linearizable');
     expect(linearizable.headers.get('Kvorum-Stale-Ms')).toBeNull();
-    for (const query of ['?atLeast=3-1', '?atLeast=%223-1%22', '?at%4ceast="3-1"&'])
+    for (const query of ['?minVersion=3-1', '?minVersion=%223-1%22', '?min%56ersion="3-1"&'])
       expect((await request('GET', {}, query)).status).toBe(200);
     expect(api.store.reads.at(-1)).toMatchObject({
       consistency: 'linearizable',

@@ -17,7 +17,7 @@ beforeEach(() => {
 });
 
 interface Results {
-  results: { status: number; version?: string; value?: string; base64?: string; code?: string }[];
+  results: { status: number; version?: string; value?: string; valueBase64?: string; code?: string }[];
 }
 
 async function json(method: string, path: string, response: Response): Promise<unknown> {
@@ -39,8 +39,8 @@ async function results(operations: unknown, headers: Record<string, string> = {}
 async function keys(query: string) {
   const response = await api.fetch(`/v1/keys?${query}`);
   return (await json('GET', '/v1/keys', response)) as {
-    keys: { key?: string; prefix?: string; value?: string; base64?: string; type?: string }[];
-    after?: string;
+    keys: { key?: string; prefix?: string; value?: string; valueBase64?: string; contentType?: string }[];
+    nextAfter?: string;
     count?: number;
   };
 }
@@ -69,12 +69,12 @@ describe('a batch', () => {
   });
 
   it('accepts and returns binary values as base64', async () => {
-    const base64 = Buffer.from([0, 255, 128]).toString('base64');
+    const valueBase64 = Buffer.from([0, 255, 128]).toString('base64');
     const { all } = await results([
-      { op: 'put', key: 'raw', base64 },
+      { op: 'put', key: 'raw', valueBase64 },
       { op: 'get', key: 'raw' },
     ]);
-    expect(all[1]).toMatchObject({ status: 200, base64 });
+    expect(all[1]).toMatchObject({ status: 200, valueBase64 });
   });
 
   it('renews TTLs without changing versions', async () => {
@@ -132,8 +132,8 @@ describe('a batch', () => {
     ['a zero byte in a key', [put('a\0b')], 'zero'],
     ['half a character', '[{"op":"put","key":"\\ud800","value":""}]', 'surrogate'],
     ['a number for a value', [{ op: 'put', key: 'a', value: 7 }], 'quotes'],
-    ['two values', [{ op: 'put', key: 'a', value: '', base64: '' }], 'base64'],
-    ['no base64', [{ op: 'put', key: 'a', base64: 'a' }], 'base64'],
+    ['two values', [{ op: 'put', key: 'a', value: '', valueBase64: '' }], 'valueBase64'],
+    ['no base64', [{ op: 'put', key: 'a', valueBase64: 'a' }], 'valueBase64'],
     ['no version', [{ ...put('a'), ifMatch: 'x' }], 'ifMatch'],
     ['two conditions', [{ ...put('a'), ifMatch: '*', ifAbsent: true }], 'condition'],
     ['null', [null], 'operation 0'],
@@ -178,10 +178,10 @@ describe('a listing', () => {
 
   it('paginates by the last key', async () => {
     const first = await keys('prefix=users/&limit=2&values=true');
-    expect(first).toMatchObject({ keys: [{ value: 'of users/1' }, {}], after: 'users/2' });
-    const second = await keys(`prefix=users/&limit=2&after=${first.after ?? ''}`);
+    expect(first).toMatchObject({ keys: [{ value: 'of users/1' }, {}], nextAfter: 'users/2' });
+    const second = await keys(`prefix=users/&limit=2&after=${first.nextAfter ?? ''}`);
     expect(second).toMatchObject({ keys: [{ key: 'users/3' }] });
-    expect(second.after).toBeUndefined();
+    expect(second.nextAfter).toBeUndefined();
   });
 
   it('groups keys by a delimiter, and continues after a group', async () => {
@@ -191,14 +191,14 @@ describe('a listing', () => {
       'logs/b/',
       'logs/c',
     ]);
-    expect(await keys(`${level}&limit=1`)).toEqual({ keys: [{ prefix: 'logs/a/' }], after: 'logs/a/' });
+    expect(await keys(`${level}&limit=1`)).toEqual({ keys: [{ prefix: 'logs/a/' }], nextAfter: 'logs/a/' });
     expect((await keys(`${level}&after=logs/a/`)).keys[0]).toEqual({ prefix: 'logs/b/' });
     expect((await keys(`${level}&reverse=true&after=logs/b/`)).keys).toEqual([{ prefix: 'logs/a/' }]);
   });
 
   it('continues after a level that sorts before the start of the range', async () => {
     const range = 'start=logs/b&end=users/2&delimiter=/&limit=1';
-    expect(await keys(range)).toEqual({ keys: [{ prefix: 'logs/' }], after: 'logs/' });
+    expect(await keys(range)).toEqual({ keys: [{ prefix: 'logs/' }], nextAfter: 'logs/' });
     expect((await keys(`${range}&after=logs/`)).keys).toEqual([{ prefix: 'users/' }]);
   });
 
@@ -245,7 +245,7 @@ describe('export and import', () => {
 
   it('round-trip all values and content types', async () => {
     const operations = Array.from({ length: 900 }, (_, at) => put(`k${at}`, 'v'.repeat(3_000)));
-    await results([...operations, { op: 'put', key: 'raw', base64: '/w==', type: 'image/png' }]);
+    await results([...operations, { op: 'put', key: 'raw', valueBase64: '/w==', contentType: 'image/png' }]);
     const before = new Map(api.store.rows);
     const text = await (await api.fetch('/v1/export')).text();
     expect(text.trim().split('\n')).toHaveLength(902);
@@ -295,44 +295,50 @@ describe('export and import', () => {
       JSON.stringify({ key, value: '1', ...(key === 'ends' ? { ttl: 60 } : {}) }),
     );
     const bring = async (query: string) =>
-      json('PUT', '/v1/import', await load(rows.join('\n'), `?partial=true&existing=${query}`));
-    const absent = { created: 2, equal: 1, ownerless: 0 };
-    const kept = { ...absent, replaced: 0, kept: 1 };
+      json('PUT', '/v1/import', await load(rows.join('\n'), `?partial=true&onConflict=${query}`));
+    const absent = { created: 2, unchanged: 1, ownerMissing: 0 };
+    const skipped = { ...absent, replaced: 0, skipped: 1 };
     const writes = api.store.writes.length;
-    const some = { created: ['gone', 'ends'], replaced: [], kept: ['other'] };
-    expect(await bring('keep&dryRun=true')).toEqual({ rows: 0, ...kept, some });
+    const sampleKeys = { created: ['gone', 'ends'], replaced: [], skipped: ['other'] };
+    expect(await bring('skip&dryRun=true')).toEqual({ rows: 0, ...skipped, sampleKeys });
     expect(api.store.writes.length).toBe(writes);
-    expect(await bring('keep')).toMatchObject({ rows: 2, ...kept });
-    expect((await keys('expires=true')).keys).toContainEqual(
+    expect(await bring('skip')).toMatchObject({ rows: 2, ...skipped });
+    expect((await keys('includeTtl=true')).keys).toContainEqual(
       expect.objectContaining({ key: 'ends', expiresIn: expect.any(Number) as unknown }),
     );
-    expect(await bring('replace')).toMatchObject({ rows: 1, created: 0, replaced: 1, equal: 3, kept: 0 });
-    expect(await bring('replace')).toMatchObject({ rows: 0, equal: 4 });
-    expect(await refused('', '?existing=all')).toMatchObject({ code: 'malformed-query' });
+    expect(await bring('overwrite')).toMatchObject({
+      rows: 1,
+      created: 0,
+      replaced: 1,
+      unchanged: 3,
+      skipped: 0,
+    });
+    expect(await bring('overwrite')).toMatchObject({ rows: 0, unchanged: 4 });
+    expect(await refused('', '?onConflict=all')).toMatchObject({ code: 'malformed-query' });
     expect(await refused('', '?dryRun=true')).toMatchObject({ code: 'malformed-query' });
-    const deletion = await refused('{"key":"same","deleted":true}', '?partial=true&existing=replace');
-    expect(deletion.detail).toContain('does not go with existing');
+    const deletion = await refused('{"key":"same","deleted":true}', '?partial=true&onConflict=overwrite');
+    expect(deletion.detail).toContain('cannot be combined with onConflict');
   });
 
   it('attach dependent keys to their owner, and count those without one', async () => {
     const rows = [
-      { key: '{w7}:job', value: '1', with: '{w7}:alive' },
+      { key: '{w7}:job', value: '1', owner: '{w7}:alive' },
       { key: '{w7}:alive', value: '1', ttl: 60 },
-      { key: '{w8}:job', value: '1', with: '{w8}:alive' },
+      { key: '{w8}:job', value: '1', owner: '{w8}:alive' },
     ];
     const reply = await load(
       rows.map((row) => JSON.stringify(row)).join('\n'),
-      '?partial=true&existing=keep',
+      '?partial=true&onConflict=skip',
     );
-    expect(await json('PUT', '/v1/import', reply)).toMatchObject({ rows: 2, created: 2, ownerless: 1 });
-    const untied = await refused('{"key":"a","value":"1","with":"b"}', '?partial=true');
+    expect(await json('PUT', '/v1/import', reply)).toMatchObject({ rows: 2, created: 2, ownerMissing: 1 });
+    const untied = await refused('{"key":"a","value":"1","owner":"b"}', '?partial=true');
     expect(untied.detail).toContain('same {tag}');
   });
 
   it('reject a row whose owner is missing, but accept one that precedes its owner', async () => {
     const rows = [
-      { key: '{w7}:job', value: '1', with: '{w7}:alive' },
-      { key: '{w8}:job', value: '1', with: '{w8}:alive' },
+      { key: '{w7}:job', value: '1', owner: '{w7}:alive' },
+      { key: '{w8}:job', value: '1', owner: '{w8}:alive' },
       { key: '{w7}:alive', value: '1', ttl: 60 },
     ];
     const problem = await refused(rows.map((row) => JSON.stringify(row)).join('\n'), '?partial=true');
@@ -342,7 +348,7 @@ describe('export and import', () => {
 
   it('keep the last row of a key when an earlier row is retried', async () => {
     const rows = [
-      { key: '{w9}:job', value: 'first', with: '{w9}:alive' },
+      { key: '{w9}:job', value: 'first', owner: '{w9}:alive' },
       { key: '{w9}:job', value: 'last' },
       { key: '{w9}:alive', value: '1' },
     ];
@@ -385,7 +391,7 @@ describe('the retry of a batch that writes a key several times', () => {
   });
 
   it('does not apply a put whose owner was missing in the first attempt', async () => {
-    const operations = [{ ...put('{t}a', 'first'), with: '{t}owner' }, put('{t}a', 'last')];
+    const operations = [{ ...put('{t}a', 'first'), owner: '{t}owner' }, put('{t}a', 'last')];
     const headers = { 'Idempotency-Key': 'no-owner' };
     expect((await results(operations, headers)).statuses).toEqual([412, 201]);
     await results([put('{t}owner')]);

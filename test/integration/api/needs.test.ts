@@ -123,7 +123,7 @@ class Subject {
   async ask({ method, path, headers, body }: Asked, authorization: string) {
     const init = { method, headers: { ...headers, Authorization: authorization }, body: body ?? null };
     const response = await this.api.fetch(path, init);
-    const untold = new Set(['date', 'x-request-id', 'kvorum-waited']);
+    const untold = new Set(['date', 'x-request-id', 'kvorum-waited-seconds']);
     const fields = [...response.headers].filter(([name]) => !untold.has(name));
     return { status: response.status, fields, body: await response.text() };
   }
@@ -166,7 +166,7 @@ const asked: Record<Exclude<Call['type'], 'import' | 'explain' | 'view' | 'redri
     .tuple(
       conditioned,
       fc.constantFrom('GET', 'HEAD'),
-      fc.constantFrom('', '&wait=0', '&consistency=eventual', '&expires=true'),
+      fc.constantFrom('', '&wait=0', '&consistency=eventual', '&includeTtl=true'),
     )
     .map(([[one, headers], method, more]) => ({ method, path: at(one) + more, headers })),
   getVersion: versioned.map(([one, version]) => ({ method: 'GET', path: `${at(one)}&version=${version}` })),
@@ -188,7 +188,7 @@ const asked: Record<Exclude<Call['type'], 'import' | 'explain' | 'view' | 'redri
       .constantFrom('*', `"${version}"`)
       .map((tag) => ({ method: 'POST', path: `${at(one)}&renew=60`, headers: { 'If-Match': tag } })),
   ),
-  append: queue.map((one) => ({ method: 'POST', path: `${at(one)}&append`, body: '5' })),
+  append: queue.map((one) => ({ method: 'POST', path: `${at(one)}&enqueue`, body: '5' })),
   claim: queue.map((one) => ({ method: 'POST', path: `/v1/claim?prefix=${encodeURIComponent(one)}&ttl=60` })),
   release: versioned.chain(([one, version]) =>
     fc.constantFrom('', '=5').map((after) => ({
@@ -234,7 +234,7 @@ const asked: Record<Exclude<Call['type'], 'import' | 'explain' | 'view' | 'redri
   row: fc
     .tuple(
       fc.array(fc.tuple(key, fc.boolean()), { minLength: 1, maxLength: 4 }),
-      fc.constantFrom('', '&existing=keep', '&existing=replace', '&existing=keep&dryRun=true'),
+      fc.constantFrom('', '&onConflict=skip', '&onConflict=overwrite', '&onConflict=skip&dryRun=true'),
     )
     .map(([rows, existing]) => ({
       method: 'PUT',

@@ -11,7 +11,7 @@ interface Job {
   key?: string;
   value?: string;
   version?: string;
-  heldFor?: number;
+  claimExpiresIn?: number;
   attempt?: number;
 }
 
@@ -29,8 +29,8 @@ beforeEach(() => {
 const post = (path: string, headers: Record<string, string> = {}, body?: string) =>
   api.fetch(path, { method: 'POST', headers, ...(body === undefined ? {} : { body }) });
 const ask = (query: string, headers: Record<string, string> = {}) => post(`/v1/claim?${query}`, headers);
-const append = (body: string, headers: Record<string, string> = {}) =>
-  post('/v1/kv?key=%7Bjobs%7D/&append', headers, body);
+const enqueue = (body: string, headers: Record<string, string> = {}) =>
+  post('/v1/kv?key=%7Bjobs%7D/&enqueue', headers, body);
 
 async function jobIn(response: Response): Promise<Job> {
   const body = Buffer.from(await checkReply('POST', '/v1/claim', response)).toString();
@@ -48,11 +48,16 @@ async function keyOf(response: Response): Promise<string> {
 
 describe('a queue', () => {
   it('delivers the oldest job, and completes it with a conditional delete', async () => {
-    const first = await keyOf(await append('resize 7', { 'Content-Type': 'text/plain' }));
-    const second = await keyOf(await post('/v1/kv/{jobs}/?append=true', {}, 'resize 8'));
+    const first = await keyOf(await enqueue('resize 7', { 'Content-Type': 'text/plain' }));
+    const second = await keyOf(await post('/v1/kv/{jobs}/?enqueue=true', {}, 'resize 8'));
     expect(second > first).toBe(true);
     const job = await claim('prefix={jobs}/&ttl=2.5');
-    expect(job).toMatchObject({ key: first, value: 'resize 7', type: 'text/plain', heldFor: 2.5 });
+    expect(job).toMatchObject({
+      key: first,
+      value: 'resize 7',
+      contentType: 'text/plain',
+      claimExpiresIn: 2.5,
+    });
     expect((await claim()).key).toBe(second);
     expect((await claim()).status).toBe(204);
     const finish = (version: string) =>
@@ -63,15 +68,15 @@ describe('a queue', () => {
 
   it('appends once per idempotency key', async () => {
     const name = { 'Idempotency-Key': 'once' };
-    const first = await keyOf(await append('x', name));
-    const again = await append('x', name);
+    const first = await keyOf(await enqueue('x', name));
+    const again = await enqueue('x', name);
     expect(again.headers.get('Idempotency-Replayed')).toBe('true');
     expect(await keyOf(again)).toBe(first);
     expect(api.store.rows.size).toBe(1);
   });
 
   it('returns the same job to a retried claim while the claim is still valid', async () => {
-    await append('x');
+    await enqueue('x');
     const name = { 'Idempotency-Key': 'mine' };
     const job = await claim('prefix={jobs}/', name);
     expect(await claim('prefix={jobs}/', name)).toEqual(job);
@@ -83,7 +88,7 @@ describe('a queue', () => {
   });
 
   it('does not return a job of another queue to a retry with a forged checksum', async () => {
-    await append('x');
+    await enqueue('x');
     const name = { 'Idempotency-Key': 'theirs' };
     await claim('prefix={jobs}/', name);
     const first = api.store.writes.at(-1);
@@ -97,12 +102,12 @@ describe('a queue', () => {
   });
 
   it('lets a claim be renewed and released', async () => {
-    await append('x');
+    await enqueue('x');
     const { key = '', version = '' } = await claim();
     const tag = { 'If-Match': `"${version}"` };
     const renewed = await post(`/v1/kv/${key}?renew=60`, tag);
     const receipt = Buffer.from(await checkReply('POST', kvPath, renewed)).toString();
-    expect(JSON.parse(receipt)).toMatchObject({ key, version, heldFor: 60 });
+    expect(JSON.parse(receipt)).toMatchObject({ key, version, claimExpiresIn: 60 });
     expect((await claim()).status).toBe(204);
     const released = await post(`/v1/kv/${key}?release`, tag);
     await checkReply('POST', kvPath, released);
@@ -134,11 +139,11 @@ describe('a queue', () => {
   });
 
   it.each([
-    ['key=jobs/&append', {}, 400, 'malformed-key'],
-    ['key={jobs}/&append=yes', {}, 400, 'malformed-query'],
-    ['key={jobs}/&append&increment=1', {}, 400, 'malformed-query'],
-    ['key={jobs}/&append&delay=31536001', {}, 400, 'malformed-query'],
-    ['key={jobs}/&append&delay=', {}, 400, 'malformed-query'],
+    ['key=jobs/&enqueue', {}, 400, 'malformed-key'],
+    ['key={jobs}/&enqueue=yes', {}, 400, 'malformed-query'],
+    ['key={jobs}/&enqueue&increment=1', {}, 400, 'malformed-query'],
+    ['key={jobs}/&enqueue&delay=31536001', {}, 400, 'malformed-query'],
+    ['key={jobs}/&enqueue&delay=', {}, 400, 'malformed-query'],
     ['key={jobs}/1&release&delay=1', {}, 400, 'malformed-query'],
     ['key={jobs}/1&release=later', { 'If-Match': '"3-1"' }, 400, 'malformed-query'],
     ['key={jobs}/1&release', {}, 428, 'precondition-required'],
@@ -151,9 +156,9 @@ describe('a queue', () => {
 
   it('accepts jobs up to the maximum value size', async () => {
     const bodyBytes = 1024 * 1024;
-    const largest = await keyOf(await append('x'.repeat(bodyBytes)));
+    const largest = await keyOf(await enqueue('x'.repeat(bodyBytes)));
     expect((await claim()).key).toBe(largest);
-    const problem = await problemIn('POST', '/v1/kv', await append('x'.repeat(bodyBytes + 1)));
+    const problem = await problemIn('POST', '/v1/kv', await enqueue('x'.repeat(bodyBytes + 1)));
     expect(problem).toMatchObject({ status: 413, code: 'value-too-large' });
   });
 
@@ -163,7 +168,7 @@ describe('a queue', () => {
         if: [{ key: absent, absent: true }],
         do: [
           { op: 'put', key: '{jobs}state', value: 'paid' },
-          { op: 'append', key: '{jobs}/', value: 'ship it' },
+          { op: 'enqueue', key: '{jobs}/', value: 'ship it' },
         ],
         read: ['{jobs}state'],
       };
@@ -173,7 +178,7 @@ describe('a queue', () => {
     };
     const done = await transact('{jobs}state');
     expect(done).toMatchObject({
-      appended: [expect.stringMatching(/^\{jobs\}\/\d{16}\.\w+$/)],
+      enqueued: [expect.stringMatching(/^\{jobs\}\/\d{16}\.\w+$/)],
       rows: [{ absent: true }],
     });
     expect(await transact('{jobs}state')).toMatchObject({ status: 412 });
@@ -182,7 +187,7 @@ describe('a queue', () => {
   });
 
   it('withholds a job that is released with a delay', async () => {
-    await append('x');
+    await enqueue('x');
     const { key = '', version = '' } = await claim();
     await checkReply('POST', kvPath, await post(`/v1/kv/${key}?release=5`, { 'If-Match': `"${version}"` }));
     expect((await claim()).status).toBe(204);
@@ -205,7 +210,7 @@ describe('retries', () => {
   const twice = 'prefix={jobs}/&maxAttempts=2&retryAfter=0';
 
   it('dead-letters a job after its last attempt, and redrives it, once per idempotency key', async () => {
-    const key = await keyOf(await append('poison', { 'Content-Type': 'text/plain' }));
+    const key = await keyOf(await enqueue('poison', { 'Content-Type': 'text/plain' }));
     await release(await claim(twice), 'cancel');
     expect(await release(await claim(twice), 'backoff')).not.toHaveProperty('deadLettered');
     const last = await claim(twice, { 'Idempotency-Key': 'last' });
@@ -221,7 +226,7 @@ describe('retries', () => {
     for (const name of ['b', 'b'])
       expect(await bodyOf('/v1/redrive', await redrive(name))).toMatchObject({ key });
     expect(await problemIn('POST', '/v1/redrive', await redrive('c'))).toMatchObject({ status: 404 });
-    expect(await claim()).toMatchObject({ key, value: 'poison', type: 'text/plain', attempt: 1 });
+    expect(await claim()).toMatchObject({ key, value: 'poison', contentType: 'text/plain', attempt: 1 });
   });
 
   it.each(['', '{jobs}/1', 'jobs/~dead/1~1-1'])('rejects a redrive of "%s"', async (key) => {
@@ -230,13 +235,13 @@ describe('retries', () => {
   });
 
   it('requires a current primary only for requests that release 0.2.0 would misinterpret', async () => {
-    const job = { op: 'append', key: '{jobs}/', value: 'x' };
+    const job = { op: 'enqueue', key: '{jobs}/', value: 'x' };
     const transact = (...writes: object[]) => post('/v1/txn', {}, JSON.stringify({ do: writes }));
-    await append('x');
+    await enqueue('x');
     await release(await claim(twice), 'backoff');
     await transact(job, { ...job, key: '{jobs}other/' });
     expect(api.store.writes.splice(0).map(({ capability }) => capability ?? '')).toEqual(['', '', '', '']);
-    await post('/v1/kv?key={jobs}/&append&delay=0.5', {}, 'x');
+    await post('/v1/kv?key={jobs}/&enqueue&delay=0.5', {}, 'x');
     await transact({ ...job, delay: 1 });
     await transact(job, job);
     await post('/v1/redrive?key={jobs}/~dead/1~1-1');
@@ -270,7 +275,7 @@ describe('a blocking claim', () => {
     const replies = [claim(waiting), claim(waiting)];
     const { sink } = await watching();
     while (api.store.writes.length < 2) await new Promise((resolve) => setTimeout(resolve, 2));
-    const jobs = [await keyOf(await append('a')), await keyOf(await append('b'))];
+    const jobs = [await keyOf(await enqueue('a')), await keyOf(await enqueue('b'))];
     const asked = api.store.writes.length;
     sink.changes([appended(true)]);
     expect(api.store.writes).toHaveLength(asked);
@@ -281,7 +286,7 @@ describe('a blocking claim', () => {
   });
 
   it('returns the job of a retried claim without waiting behind other clients', async () => {
-    const key = await keyOf(await append('a'));
+    const key = await keyOf(await enqueue('a'));
     const headers = { 'Idempotency-Key': 'retried-claim' };
     expect((await claim(waiting, headers)).key).toBe(key);
     const other = claim(waiting);
@@ -296,14 +301,14 @@ describe('a blocking claim', () => {
     const { sink } = await watching();
     sink.gone();
     expect(api.store.watches).toHaveLength(2);
-    const key = await keyOf(await append('a'));
+    const key = await keyOf(await enqueue('a'));
     api.store.watches[1]?.sink.live();
     expect((await reply).key).toBe(key);
   });
 
   it('returns no job when the wait times out or the watch is closed', async () => {
     const late = await ask('prefix={jobs}/&wait=1');
-    expect(late.headers.get('Kvorum-Waited')).toMatch(/^\d+\.\d{3}$/);
+    expect(late.headers.get('Kvorum-Waited-Seconds')).toMatch(/^\d+\.\d{3}$/);
     expect((await jobIn(late)).status).toBe(204);
     api.store.watches.length = 0;
     const reply = claim(waiting);
@@ -327,7 +332,7 @@ describe('a blocking claim', () => {
     const watch = await watching();
     connection.socket.end();
     await once(serverSocket, 'end');
-    await append('a');
+    await enqueue('a');
     const asked = api.store.writes.length;
     watch.sink.changes([appended()]);
     expect(watch.isStopped).toBe(true);

@@ -25,13 +25,13 @@ describe('the schema of a request body', () => {
     op: ['unknown', undefined],
     key: ['', 'a\0', 'k'.repeat(1_025), 7, undefined],
     value: ['', 7, undefined],
-    base64: ['AA==', 'A'],
-    type: ['', 'text/plain; a=b', 'text'],
+    valueBase64: ['AA==', 'A'],
+    contentType: ['', 'text/plain; a=b', 'text'],
     ifMatch: ['*', '3-1', '03-1', undefined],
     ifNoneMatch: ['*'],
     ifAbsent: [true, false],
     ttl: [0, 0.5, 4e8, 'keep', '5', true, undefined],
-    with: ['{t}b', 'untagged'],
+    owner: ['{t}b', 'untagged'],
     by: [1.5, 2 ** 53, undefined],
     min: [-1, '1'],
     delay: [0, -1],
@@ -64,7 +64,7 @@ describe('the schema of a request body', () => {
       'Transaction',
       '/v1/txn',
       [
-        ...variantsOf([put, { op: 'increment', by: 1 }, { op: 'append', value: 'x' }]).map((row) => ({
+        ...variantsOf([put, { op: 'increment', by: 1 }, { op: 'enqueue', value: 'x' }]).map((row) => ({
           do: [row],
         })),
         ...conditions.map((condition) => ({ if: [{ key, ...condition }], read: [key] })),
@@ -73,7 +73,7 @@ describe('the schema of a request body', () => {
           { do: [] },
           { read: [''] },
           { read: [key], unknown: [] },
-          { do: [{ op: 'append', key: 'q', value: '' }] },
+          { do: [{ op: 'enqueue', key: 'q', value: '' }] },
         ],
       ],
     ],
@@ -116,8 +116,8 @@ describe('the schema of a parameter', () => {
 
   /** Each line is a valid request, and names the parameters to vary. */
   it.each<[string, string, string[], Record<string, string>?]>([
-    ['GET', '/v1/kv?key=a', ['key', 'atLeast', 'version', 'wait', 'If-Match', 'If-None-Match']],
-    ['PUT', '/v1/kv?key=a', ['key', 'ttl', 'with', 'Idempotency-Key']],
+    ['GET', '/v1/kv?key=a', ['key', 'minVersion', 'version', 'wait', 'If-Match', 'If-None-Match']],
+    ['PUT', '/v1/kv?key=a', ['key', 'ttl', 'owner', 'Idempotency-Key']],
     ['POST', '/v1/kv?key=n&increment=1', ['increment', 'min', 'max', 'ttl']],
     ['POST', '/v1/kv?key=a&renew=1', ['renew'], anyVersion],
     ['GET', '/v1/keys', ['prefix', 'start', 'end', 'after', 'limit', 'delimiter']],

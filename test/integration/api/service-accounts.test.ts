@@ -106,7 +106,7 @@ it('closes a watch on revocation, but not when unrelated rules change', async ()
   gate.adopt({ ...rules, grants: [...rules.grants, { ...teams, name: 'more' }] });
   expect(api.store.watches[0]?.isStopped).toBe(false);
   gate.adopt({ ...rules, grants: [] });
-  expect(await response.text()).toContain('event: live');
+  expect(await response.text()).toContain('event: synced');
   expect(api.store.watches[0]?.isStopped).toBe(true);
 });
 

@@ -131,7 +131,7 @@ describe('clients', () => {
     const secure = new RawConnection(await secured(api));
     secure.send(get('/v1/watch?prefix=a'));
     await begun(2);
-    await secure.untilReceived('event: live');
+    await secure.untilReceived('event: synced');
     tls.mode = 'required';
     api.api.recheck();
     await (await plain).text();

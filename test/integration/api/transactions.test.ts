@@ -48,7 +48,7 @@ describe('a transaction', () => {
     });
     expect(result).toMatchObject({
       status: 200,
-      numbers: [3],
+      incrementResults: [3],
       rows: [{ value: 'two' }, { key: '{t}nothing', absent: true }],
     });
     expect([...api.store.rows.keys()].sort()).toEqual(['{t}state', '{t}tries']);
@@ -87,7 +87,7 @@ describe('a transaction', () => {
     ['a key twice', { do: [put('a'), put('a')] }, 'malformed-body'],
     ['no key', {}, 'malformed-body'],
     ['an unknown part', { then: [] }, 'malformed-body'],
-    ['an unknown operation', { do: [{ op: 'append', key: 'a' }] }, 'malformed-body'],
+    ['an unknown operation', { do: [{ op: 'enqueue', key: 'a' }] }, 'malformed-body'],
     ['an unknown field', { do: [{ ...put('a'), expires: 1 }] }, 'malformed-body'],
     ['two conditions in one', { if: [{ key: 'a', absent: true, exists: true }] }, 'malformed-body'],
     ['a fraction', { do: [{ op: 'increment', key: 'a', by: 0.5 }] }, 'malformed-body'],
@@ -126,12 +126,12 @@ describe('a counter', () => {
   it('keeps the TTL that it was created with, regardless of later increments', async () => {
     for (const query of ['increment=1&max=2&ttl=60', 'increment=1&max=2&ttl=6000'])
       await checkReply('POST', kvPath, await increment('minute', query));
-    const left = (await api.fetch('/v1/kv/minute?expires=true')).headers.get('Kvorum-Expires-In');
+    const left = (await api.fetch('/v1/kv/minute?includeTtl=true')).headers.get('Kvorum-Expires-In');
     expect(Number(left)).toBeGreaterThan(0);
     expect(Number(left)).toBeLessThanOrEqual(60);
     await checkReply('POST', kvPath, await increment('for-ever', 'increment=1'));
     await checkReply('POST', kvPath, await increment('for-ever', 'increment=1&ttl=60'));
-    const reply = await api.fetch('/v1/kv/for-ever?expires=true');
+    const reply = await api.fetch('/v1/kv/for-ever?includeTtl=true');
     expect(reply.headers.get('Kvorum-Expires-In')).toBeNull();
   });
 

@@ -53,7 +53,7 @@ const batch = (items: object[], headers: Headers = {}) =>
 
 /** Returns the remaining TTL in seconds, or null if the key has none. */
 async function ttlOf(key: string): Promise<number | null> {
-  const left = (await api.fetch(keyTarget(key, 'expires=true'))).headers.get('Kvorum-Expires-In');
+  const left = (await api.fetch(keyTarget(key, 'includeTtl=true'))).headers.get('Kvorum-Expires-In');
   return left === null ? null : Number(left);
 }
 
@@ -71,9 +71,9 @@ describe('a renewal', () => {
   });
 
   it('fails for a job whose holder has replaced it', async () => {
-    await send('POST', keyTarget('{q}/', 'append'), 'job');
+    await send('POST', keyTarget('{q}/', 'enqueue'), 'job');
     const { key = '' } = await send('POST', '/v1/claim?prefix={q}/&ttl=600', null);
-    expect((await renew(key, 5)).heldFor).toBeGreaterThan(500);
+    expect((await renew(key, 5)).claimExpiresIn).toBeGreaterThan(500);
     await put(key);
     expect([(await renew(key, 5)).status, await ttlOf(key)]).toEqual([412, null]);
   });
@@ -149,7 +149,7 @@ describe('a retried put with a TTL', () => {
 
 interface Options {
   ttl?: number | 'keep';
-  with?: string;
+  owner?: string;
   ifMatch?: string;
   ifNoneMatch?: string;
 }
@@ -185,11 +185,13 @@ describe.each(Object.entries(writers))('%s', (_name, write) => {
   });
 
   it('fails without the key to keep, or without the owner', async () => {
-    expect([await write('{t}a', { ttl: 'keep' }), await write('{t}a', { with: '{t}b' })]).toEqual([412, 412]);
+    expect([await write('{t}a', { ttl: 'keep' }), await write('{t}a', { owner: '{t}b' })]).toEqual([
+      412, 412,
+    ]);
     expect(api.store.rows.size).toBe(0);
   });
 
-  it.each<Options>([{}, { ttl: 60 }, { ttl: 'keep' }, { with: '{t}owner' }])(
+  it.each<Options>([{}, { ttl: 60 }, { ttl: 'keep' }, { owner: '{t}owner' }])(
     'evaluates conditions with %j',
     async (expiry) => {
       await put('{t}owner');
@@ -208,8 +210,8 @@ describe.each(Object.entries(writers))('%s', (_name, write) => {
     { ttl: 0 },
     { ttl: -1 },
     { ttl: 1e9 },
-    { ttl: 5, with: '{t}b' },
-    { with: '{t}a' },
+    { ttl: 5, owner: '{t}b' },
+    { owner: '{t}a' },
     { ttl: 'keep', ifNoneMatch: '*' },
   ])('rejects %j', async (options) => {
     expect([await write('{t}a', options), api.store.writes]).toEqual([400, []]);
@@ -232,7 +234,7 @@ describe('a transaction', () => {
       { op: 'put', key: '{t}a', value: '', ttl: 'keep' },
       { op: 'increment', key: '{t}n', by: 1 },
     ];
-    expect((await txn({ do: writes })).numbers).toEqual([6]);
+    expect((await txn({ do: writes })).incrementResults).toEqual([6]);
   });
 
   it('returns its numbers to a retry even if its reads were too large to store', async () => {
@@ -240,13 +242,13 @@ describe('a transaction', () => {
     const run = () =>
       txn({ do: [{ op: 'increment', key: '{t}n', by: 7 }], read: ['{t}large'] }, { 'Idempotency-Key': 'n' });
     const { version } = await run();
-    expect(await run()).toEqual({ status: 200, version, numbers: [7], rows: [], truncated: true });
+    expect(await run()).toEqual({ status: 200, version, incrementResults: [7], rows: [], truncated: true });
   });
 
   it('cannot attach a key to an owner that it deletes', async () => {
     await put('{t}owner');
     const writes = [
-      { op: 'put', key: '{t}a', value: '', with: '{t}owner' },
+      { op: 'put', key: '{t}a', value: '', owner: '{t}owner' },
       { op: 'delete', key: '{t}owner' },
     ];
     expect([(await txn({ do: writes })).status, [...api.store.rows.keys()]]).toEqual([412, ['{t}owner']]);
@@ -275,7 +277,7 @@ describe('invalid input is rejected by name', () => {
     ['max', () => post('a', 'release&max=5', { 'If-Match': '"3-1"' })],
     ['If-Match', () => batch([good], condition)],
     ['If-Match', () => txn({ do: [good] }, condition)],
-    ['If-Match', () => send('POST', keyTarget('{q}/', 'append'), 'job', condition)],
+    ['If-Match', () => send('POST', keyTarget('{q}/', 'enqueue'), 'job', condition)],
     ['If-Match', () => send('DELETE', '/v1/keys?prefix=a', null, condition)],
     ['"tll"', () => put('a', 'tll=5')],
   ])('%s', async (name, request) => {

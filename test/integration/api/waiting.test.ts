@@ -43,7 +43,7 @@ describe('a blocking read', () => {
     await api.put('colour', 'red');
     sink.changes([]);
     const changed = await reply;
-    expect(changed.headers.get('Kvorum-Waited')).toMatch(/^\d+\.\d{3}$/);
+    expect(changed.headers.get('Kvorum-Waited-Seconds')).toMatch(/^\d+\.\d{3}$/);
     expect(Buffer.from(await checkReply('GET', '/v1/kv/{key}', changed)).toString()).toBe('red');
     expect(api.store.watches[0]?.isStopped).toBe(true);
   });

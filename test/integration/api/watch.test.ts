@@ -85,7 +85,7 @@ describe('a watch stream', () => {
     });
     expect(events.response.headers.get('Content-Type')).toBe('text/event-stream');
     const { event, id = '' } = await events.next();
-    expect(event).toBe('live');
+    expect(event).toBe('synced');
     sink.changes([change('put', 'users/é', 8, 'Ada'), change('delete', 'config', 9)]);
     expect(await events.next()).toMatchObject({
       event: 'put',
@@ -119,7 +119,7 @@ describe('a watch stream', () => {
     watching.sink.changes([change('put', 'a', shown, 'first a'), change('put', 'a', shown + 9, 'second')]);
     watching.sink.live();
     expect(await events.next()).toMatchObject({ event: 'put', data: { value: 'second' } });
-    expect((await events.next()).event).toBe('live');
+    expect((await events.next()).event).toBe('synced');
     // After a history gap, the stream restarts automatically with the current state.
     watching.sink.gone();
     expect((await events.next()).event).toBe('reset');
@@ -148,7 +148,7 @@ describe('a watch stream', () => {
     const events = new Events(response[0]);
     const { event, id = '' } = await events.next();
     expect(event).toBe('reset');
-    // A client that is disconnected before `live` is reset again.
+    // A client that is disconnected before `synced` is reset again.
     expect(parseCursor(id, api.store.ring().clusterId, 1)).toBe('elsewhere');
     (await begun(2)).sink.live();
     expect(await events.next()).toMatchObject({ event: 'put', data: { key: 'a' } });

@@ -107,12 +107,12 @@ describe('the audit log', () => {
     secured.adopt([]);
     secured.releaseWrites();
     await response;
-    const who = expect.stringMatching(/^limited,/) as unknown;
-    expect(secured.audit.at(-1)).toMatchObject({ audit: 'done', who, verb: 'write', status: 201 });
+    const subject = expect.stringMatching(/^limited,/) as unknown;
+    expect(secured.audit.at(-1)).toMatchObject({ audit: 'allowed', subject, verb: 'write', status: 201 });
   });
 
   it.each([
-    ['a dry run', importOf(2, 1, '&existing=keep&dryRun=true')],
+    ['a dry run', importOf(2, 1, '&onConflict=skip&dryRun=true')],
     ['a rejected file', { ...importOf(2, 1), target: '/v1/import' }],
   ])('has no write records for %s', async (_name, request) => {
     await secured.send(request, admin);

@@ -7,7 +7,7 @@ beforeAll(async () => {
   await secured.api.start();
   await secured.send({ method: 'PUT', target: '/v1/kv?key={t}b/canary-b&ttl=600', body: '' }, admin);
   await secured.send(
-    { method: 'PUT', target: '/v1/kv?key={t}a/dependent&with={t}b/canary-b', body: '' },
+    { method: 'PUT', target: '/v1/kv?key={t}a/dependent&owner={t}b/canary-b', body: '' },
     admin,
   );
 });
@@ -20,7 +20,7 @@ async function exportAs(name: string): Promise<string> {
 
 it('exports a dependent key with the expiry time of an owner outside the range', async () => {
   expect(await exportAs('read+owner')).toMatch(
-    /"with":"\{t\}b\/canary-b","expiresAt":".*\n\{"end":true,"rows":1\}/,
+    /"owner":"\{t\}b\/canary-b","expiresAt":".*\n\{"end":true,"rows":1\}/,
   );
 });
 

@@ -186,7 +186,7 @@ export interface HttpResponse {
 
 const agent = new Agent({ keepAlive: true });
 
-/** Sends a request to a local port. A watch is read up to its `live` event. */
+/** Sends a request to a local port. A watch is read up to its `synced` event. */
 export async function send(port: number, sent: HttpRequest, token: string | null): Promise<HttpResponse> {
   const { method, target: path, body = '' } = sent;
   const credentials = token === null ? {} : { Authorization: `Bearer ${token}` };
@@ -196,7 +196,7 @@ export async function send(port: number, sent: HttpRequest, token: string | null
   let text = `${response.rawHeaders.join('\n')}\n\n`;
   for await (const chunk of response) {
     text += String(chunk);
-    if (text.includes('event: live') || path === '/page/stream') break;
+    if (text.includes('event: synced') || path === '/page/stream') break;
   }
   return { status: response.statusCode ?? 0, text };
 }

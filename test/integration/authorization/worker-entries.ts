@@ -39,7 +39,7 @@ const importing = (query: string, row: object): Row[] =>
 const get = (...targets: string[]) => targets.map((target): Row => [`GET ${target}`, 200]);
 
 const reads = ['GET', 'HEAD'].flatMap((method): Row[] => [
-  ...['', '&consistency=eventual', '&atLeast=3-1', '&wait=1', '&expires=true', '&version=3-1'].map(
+  ...['', '&consistency=eventual', '&minVersion=3-1', '&wait=1', '&includeTtl=true', '&version=3-1'].map(
     (query): Row => [`${method} ${kv(text)}${query}`, 200],
   ),
   [`${method} ${kv(text)}&version=3-4`, 404],
@@ -48,7 +48,7 @@ const reads = ['GET', 'HEAD'].flatMap((method): Row[] => [
   [`${method} ${kv(text)}`, 304, ifNoneMatch('"3-1"')],
 ]);
 
-const listOptions = ['values=true', 'expires=true', 'count=true', 'delimiter=/', 'consistency=eventual'];
+const listOptions = ['values=true', 'includeTtl=true', 'count=true', 'delimiter=/', 'consistency=eventual'];
 
 export const entries: readonly Entry[] = [
   ...requiring('public', [
@@ -68,7 +68,10 @@ export const entries: readonly Entry[] = [
     ['read'],
     [
       ...reads,
-      ...get(`/v1/explain?key=${text}`, `/v1/history?key=${text}&values=true&expires=true&limit=5&after=6`),
+      ...get(
+        `/v1/explain?key=${text}`,
+        `/v1/history?key=${text}&values=true&includeTtl=true&limit=5&after=6`,
+      ),
       ...get(...listOptions.map((option) => `/v1/keys?prefix={t}a/&${option}`)),
       ...get(`/v1/keys?start={t}a/&end={t}a0&values=true&reverse=true&limit=9&after=${text}`),
       ...get('/v1/export?prefix={t}a/', '/v1/export?start={t}a/&end={t}a0'),
@@ -89,12 +92,15 @@ export const entries: readonly Entry[] = [
       [`PUT ${kv(absent)}`, 201, { body }],
       [`PUT ${kv(text)}&ttl=60`, 200, { body }],
       [`PUT ${kv(text)}&ttl=keep`, 200, { body }],
-      [`POST ${kv(queue)}&append&delay=5`, 201, { body }],
-      batch({ op: 'put', key: text, ...value, type: 'a/b' }, { op: 'put', key: absent, base64: 'AA==' }),
+      [`POST ${kv(queue)}&enqueue&delay=5`, 201, { body }],
+      batch(
+        { op: 'put', key: text, ...value, contentType: 'a/b' },
+        { op: 'put', key: absent, valueBase64: 'AA==' },
+      ),
       batch({ op: 'put', key: text, ...value, ttl: 'keep' }, { op: 'put', key: absent, ...value, ttl: 60 }),
-      txn(200, { do: [{ op: 'put', key: text, ...value, type: 'a/b', ttl: 60 }] }),
+      txn(200, { do: [{ op: 'put', key: text, ...value, contentType: 'a/b', ttl: 60 }] }),
       txn(412, { do: [{ op: 'put', key: absent, ...value, ttl: 'keep' }] }),
-      txn(200, { do: [{ op: 'append', key: queue, base64: 'AA==', delay: 5 }] }),
+      txn(200, { do: [{ op: 'enqueue', key: queue, valueBase64: 'AA==', delay: 5 }] }),
       ...importing('', { key: text, ...value }),
       ...importing('', { key: text, ...value, ttl: 60 }),
       ...importing('&missingOwner=report', { key: text, ...value, expiresAt: '2001-01-01T00:00:00Z' }),
@@ -143,9 +149,9 @@ export const entries: readonly Entry[] = [
       txn(409, { do: [{ op: 'increment', key: number, by: 1, max: 5 }] }),
       txn(412, { if: [{ key: text, version: '2-9' }], do: [{ op: 'put', key: text, ...value }] }),
       ...importing('', { key: text, ...value, ifAbsent: true }),
-      ...importing('&existing=keep', { key: text, ...value }),
-      ...importing('&existing=replace', { key: text, ...value }),
-      ...importing('&existing=replace&dryRun=true', { key: text, ...value }),
+      ...importing('&onConflict=skip', { key: text, ...value }),
+      ...importing('&onConflict=overwrite', { key: text, ...value }),
+      ...importing('&onConflict=overwrite&dryRun=true', { key: text, ...value }),
     ],
   ),
   ...requiring(
@@ -161,16 +167,16 @@ export const entries: readonly Entry[] = [
   ...requiring(
     ['write', 'owner'],
     [
-      [`PUT ${kv(text)}&with=${owner}`, 200, { body }],
-      [`PUT ${kv(text)}&with=${noOwner}`, 412, { body }],
+      [`PUT ${kv(text)}&owner=${owner}`, 200, { body }],
+      [`PUT ${kv(text)}&owner=${noOwner}`, 412, { body }],
       batch({ op: 'put', key: text, ...value }, { op: 'get', key: owner }),
-      batch({ op: 'put', key: text, ...value, with: owner }),
-      txn(200, { do: [{ op: 'put', key: text, ...value, with: owner }] }),
-      txn(412, { do: [{ op: 'put', key: text, ...value, with: noOwner }] }),
+      batch({ op: 'put', key: text, ...value, owner }),
+      txn(200, { do: [{ op: 'put', key: text, ...value, owner }] }),
+      txn(412, { do: [{ op: 'put', key: text, ...value, owner: noOwner }] }),
       txn(200, { if: [{ key: owner, exists: true }], do: [{ op: 'put', key: text, ...value }] }),
       txn(412, { if: [{ key: owner, absent: true }], do: [{ op: 'put', key: text, ...value }] }),
       txn(200, { do: [{ op: 'put', key: text, ...value }], read: [owner] }),
-      ...importing('', { key: text, ...value, with: owner }),
+      ...importing('', { key: text, ...value, owner }),
     ],
   ),
   ...requiring(['read', 'owner'], get(`/v1/watch?key=${text}&key=${owner}&values=true&wait=0`)),
@@ -180,7 +186,7 @@ export const entries: readonly Entry[] = [
     ['DELETE /v1/keys?all=true', 200],
     ['DELETE /v1/keys?start={t}a/&end={t}a1', 200],
     ['POST /v1/claim?prefix={t}a', 200],
-    [`POST ${kv('{t}a')}&append`, 201, { body }],
+    [`POST ${kv('{t}a')}&enqueue`, 201, { body }],
   ]),
 ].flatMap((entry) => [entry, ...withKeyInPath(entry)]);
 

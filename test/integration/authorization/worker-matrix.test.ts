@@ -123,7 +123,7 @@ async function attempt(entry: Entry, token: string | null) {
   return { ...response, isApplied: !isDeepStrictEqual(before, secured.store.rows) };
 }
 
-const auditedWrites = () => secured.audit.filter(({ audit }) => audit === 'done');
+const auditedWrites = () => secured.audit.filter(({ audit }) => audit === 'allowed');
 
 async function checkCaller(entry: Entry, caller: Caller, isRetry: boolean): Promise<void> {
   secured.reset();
@@ -131,7 +131,7 @@ async function checkCaller(entry: Entry, caller: Caller, isRetry: boolean): Prom
   secured.audit.length = 0;
   const { status, text, isApplied } = await attempt(entry, caller.token);
   const rejection = rejectionOf(entry, caller);
-  const isAudited = auditedWrites().some(({ who }) => who.startsWith(`${caller.name},`));
+  const isAudited = auditedWrites().some(({ subject }) => subject.startsWith(`${caller.name},`));
   // An error may repeat the version that the request asked for.
   const leaks = leaksIn(
     text.replaceAll(/(?<=version=).*/.exec(entry.target)?.[0] ?? '', ''),
@@ -159,8 +159,8 @@ async function checkDisconnect(entry: Entry): Promise<void> {
   await until(() => isClosed);
   secured.releaseWrites();
   await until(() => auditedWrites().length > 0);
-  const who = expect.stringMatching(/^limited,/) as unknown;
-  expect(auditedWrites()[0]).toMatchObject({ who, address: '127.0.0.1' });
+  const subject = expect.stringMatching(/^limited,/) as unknown;
+  expect(auditedWrites()[0]).toMatchObject({ subject, address: '127.0.0.1' });
   expect((await secured.send(read, token)).status).toBe(429);
 }
 

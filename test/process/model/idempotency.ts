@@ -30,7 +30,7 @@ export function applyOnce(store: ReferenceStore, write: IdempotentWrite, apply: 
   if (stored === undefined) {
     const before = store.changes.length;
     const outcome = apply();
-    const isRenewal = outcome.status === 200 && (outcome.expiresIn ?? outcome.heldFor) !== undefined;
+    const isRenewal = outcome.status === 200 && (outcome.expiresIn ?? outcome.claimExpiresIn) !== undefined;
     if (store.changes.length > before || isRenewal) responses.set(name, { fingerprint, outcome });
     return outcome;
   }

@@ -6,7 +6,7 @@ import type { ReferenceStore } from './reference-store.js';
 import { applyWrite, contentOf, deleteFields, meetsCondition, ownersFirst } from './writes.js';
 import { putFields, requiresAbsence, validateWrite } from './writes.js';
 
-function validate({ query: { partial, existing, dryRun }, rows = [], trailer }: Request): Violations {
+function validate({ query: { partial, onConflict, dryRun }, rows = [], trailer }: Request): Violations {
   const isValid = (row: Row) => {
     const fields = [
       'key',
@@ -19,12 +19,12 @@ function validate({ query: { partial, existing, dryRun }, rows = [], trailer }: 
       Object.keys(row).some((name) => !fields.includes(name)),
       row.notBefore !== undefined && tagOf(row.key) === undefined,
       row.ttl === 'keep' && row.expiresAt !== undefined,
-      existing !== undefined && (row.deleted === true || isConditional || row.ttl === 'keep'),
+      onConflict !== undefined && (row.deleted === true || isConditional || row.ttl === 'keep'),
       ...validateWrite({ ...row, op: 'put' }),
     ].some(Boolean);
   };
   return [
-    dryRun === 'true' && existing === undefined && 400,
+    dryRun === 'true' && onConflict === undefined && 400,
     (trailer === undefined ? partial !== 'true' : trailer.rows !== rows.length) && 400,
     !rows.every(isValid) && 400,
   ];
@@ -41,28 +41,28 @@ function importRow(
   const secondsLeft = secondsUntil(row.expiresAt);
   if (secondsLeft <= 0) return 'expired';
   const write = { ...row, op: row.deleted ? 'delete' : 'put' };
-  if (row.expiresAt !== undefined && row.with === undefined)
+  if (row.expiresAt !== undefined && row.owner === undefined)
     write.ttl = Math.min(Number(row.ttl ?? Infinity), secondsLeft);
   if (secondsUntil(row.notBefore) > 0) write.delay = secondsUntil(row.notBefore);
   const current = store.get(row.key);
   const success = current === undefined ? 'created' : 'replaced';
-  if (query.existing !== undefined) {
+  if (query.onConflict !== undefined) {
     if (current && JSON.stringify(contentOf(current.content)) === JSON.stringify(contentOf(row)))
-      return 'equal';
-    if (current && query.existing === 'keep') return 'kept';
+      return 'unchanged';
+    if (current && query.onConflict === 'skip') return 'skipped';
     if (query.dryRun === 'true') return success;
-    return applyWrite(store, write).status === 412 ? 'ownerless' : success;
+    return applyWrite(store, write).status === 412 ? 'ownerMissing' : success;
   }
   const rowKey = idempotencyKey && `${idempotencyKey} ${line} ${JSON.stringify(row)}`;
   const { status } = applyOnce(store, { scope: row.key, idempotencyKey: rowKey, identity: '' }, () =>
     meetsCondition(row, current) ? applyWrite(store, write) : { status: 412 },
   );
   if (status !== 412) return success;
-  return row.with !== undefined && meetsCondition(row, current) ? 'ownerless' : 'conflicts';
+  return row.owner !== undefined && meetsCondition(row, current) ? 'ownerMissing' : 'conflicts';
 }
 
 export const importOperation: Operation = {
-  parameters: ['partial', 'existing', 'dryRun', 'missingOwner'],
+  parameters: ['partial', 'onConflict', 'dryRun', 'missingOwner'],
   validate,
   apply(request, store) {
     const { rows = [], query } = request;
@@ -75,15 +75,15 @@ export const importOperation: Operation = {
     const counts = (...names: string[]) =>
       Object.fromEntries(names.map((name) => [name, rowsWith(name).length]));
     const stored = query.dryRun === 'true' ? 0 : rowsWith('created').length + rowsWith('replaced').length;
-    const toleratesOwnerless = countDefined(query.existing, query.missingOwner) > 0;
-    if (!toleratesOwnerless && rowsWith('ownerless').some((row) => row.expiresAt === undefined))
+    const toleratesOwnerless = countDefined(query.onConflict, query.missingOwner) > 0;
+    if (!toleratesOwnerless && rowsWith('ownerMissing').some((row) => row.expiresAt === undefined))
       return { status: 400, applied: stored === 0 ? undefined : 'unknown' };
     return {
       status: 200,
       rows: stored,
-      ...counts('expired', 'conflicts', 'ownerless'),
-      ...(query.existing === undefined ? {} : counts('created', 'replaced', 'equal', 'kept')),
-      ownerlessLines: query.missingOwner === undefined ? undefined : rowsWith('ownerless').map(lineOf),
+      ...counts('expired', 'conflicts', 'ownerMissing'),
+      ...(query.onConflict === undefined ? {} : counts('created', 'replaced', 'unchanged', 'skipped')),
+      ownerMissingLines: query.missingOwner === undefined ? undefined : rowsWith('ownerMissing').map(lineOf),
     };
   },
 };

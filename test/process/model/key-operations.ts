@@ -15,18 +15,18 @@ import {
 import { meetsCondition, ownersFirst, putFields, requiresAbsence, rowOf, validateWrite } from './writes.js';
 
 function read({ operation, query, ifMatch, ifNoneMatch }: Request, store: ReferenceStore): Outcome {
-  const { key = '', version: past, expires } = query;
+  const { key = '', version: past, includeTtl } = query;
   const entry = past === undefined ? store.get(key) : pastEntry(store, key, past);
   if (past !== undefined && entry === undefined) return { status: 404 };
   if (ifMatch !== undefined && !matches(ifMatch, entry)) return { status: 412, version: entry?.version };
   if (entry === undefined) return { status: 404 };
   const headers = {
     version: entry.version,
-    expiresIn: remainderOf(expires === 'true' ? entry.ttl : undefined),
+    expiresIn: remainderOf(includeTtl === 'true' ? entry.ttl : undefined),
   };
   if (ifNoneMatch !== undefined && matches(ifNoneMatch, entry)) return { status: 304, ...headers };
-  const { type = 'application/octet-stream', ...value } = entry.content;
-  return { status: 200, ...headers, type, ...(operation === 'head' ? {} : value) };
+  const { contentType = 'application/octet-stream', ...value } = entry.content;
+  return { status: 200, ...headers, contentType, ...(operation === 'head' ? {} : value) };
 }
 
 function pastEntry(store: ReferenceStore, key: string, text: string): Entry | undefined {
@@ -35,11 +35,11 @@ function pastEntry(store: ReferenceStore, key: string, text: string): Entry | un
 }
 
 const get: Operation = {
-  parameters: ['key', 'consistency', 'atLeast', 'wait', 'expires', 'version'],
+  parameters: ['key', 'consistency', 'minVersion', 'wait', 'includeTtl', 'version'],
   isConditional: true,
-  validate: ({ query: { consistency, atLeast, wait, expires, version } }) => [
-    version !== undefined && countDefined(consistency, atLeast, wait, expires) > 0 && 400,
-    expires === 'true' && (consistency === 'eventual' || countDefined(atLeast, wait) > 0) && 400,
+  validate: ({ query: { consistency, minVersion, wait, includeTtl, version } }) => [
+    version !== undefined && countDefined(consistency, minVersion, wait, includeTtl) > 0 && 400,
+    includeTtl === 'true' && (consistency === 'eventual' || countDefined(minVersion, wait) > 0) && 400,
     wait !== undefined && consistency === 'eventual' && 400,
   ],
   apply: read,
@@ -50,7 +50,7 @@ function toRow({ operation, query, content, ifMatch, ifNoneMatch }: Request): Ro
   const number = (text?: string) => (text === undefined ? undefined : Number(text));
   const { key, ttl = query.renew, increment, min, max, delay } = query;
   const numbers = { by: number(increment), min: number(min), max: number(max), delay: number(delay) };
-  const expiry = { ttl: ttl === 'keep' ? ttl : number(ttl), with: query.with };
+  const expiry = { ttl: ttl === 'keep' ? ttl : number(ttl), owner: query.owner };
   return { op: operation, key, ...content, ifMatch, ifNoneMatch, ...numbers, ...expiry } as Row;
 }
 
@@ -106,14 +106,14 @@ const transactionFields = {
   put: putFields,
   delete: deleteFields,
   increment: ['by', 'min', 'max', 'ttl', ...conditionFields],
-  append: [...contentFields, 'delay'],
+  enqueue: [...contentFields, 'delay'],
 };
 
 function validateTransaction({ transaction = {} }: Request): Violations {
   const { if: conditions = [], do: writes = [], read: reads = [] } = transaction;
   const keys = new Set([...[...conditions, ...writes].map(({ key }) => key), ...reads]);
   const tags = new Set([...keys].map(tagOf));
-  const written = writes.filter(({ op }) => op !== 'append').map(({ key }) => key);
+  const written = writes.filter(({ op }) => op !== 'enqueue').map(({ key }) => key);
   return [
     keys.size === 0 && 400,
     keys.size > 1 && (tags.size > 1 || tags.has(undefined)) && 409,
@@ -154,7 +154,11 @@ function applyTransaction({ transaction = {} }: Request, store: ReferenceStore):
     return values.length === 0 ? undefined : values;
   };
   const hasChanges = outcomes.some(({ status }) => status < 300);
-  const results = { numbers: collect('increment', 'value'), appended: collect('append', 'key'), rows };
+  const results = {
+    incrementResults: collect('increment', 'value'),
+    enqueued: collect('enqueue', 'key'),
+    rows,
+  };
   return { status: 200, version: hasChanges ? version : undefined, ...results };
 }
 
@@ -171,13 +175,13 @@ const transaction: Operation = {
 export const keyOperations = {
   get,
   head: get,
-  put: singleWrite(['ttl', 'with', 'wait'], (row, { query }) => [
-    query.wait !== undefined && !(requiresAbsence(row) && countDefined(row.ttl, row.with) > 0) && 400,
+  put: singleWrite(['ttl', 'owner', 'wait'], (row, { query }) => [
+    query.wait !== undefined && !(requiresAbsence(row) && countDefined(row.ttl, row.owner) > 0) && 400,
   ]),
   delete: singleWrite([], () => []),
   increment: singleWrite(['increment', 'min', 'max', 'ttl'], () => []),
   renew: singleWrite(['renew'], (row) => [row.ifMatch === undefined && 428]),
-  append: singleWrite(['append', 'delay'], rejectCondition),
+  enqueue: singleWrite(['enqueue', 'delay'], rejectCondition),
   batch,
   transaction,
 };

@@ -6,7 +6,7 @@ export interface Row extends Content {
   key: string;
   op?: string;
   ttl?: number | 'keep';
-  with?: string;
+  owner?: string;
   ifMatch?: string;
   ifNoneMatch?: string;
   ifAbsent?: boolean;
@@ -29,7 +29,7 @@ export interface Request {
   ifMatch?: string;
   ifNoneMatch?: string;
   idempotencyKey?: string;
-  /** The body of a put or an append. */
+  /** The body of a put or an enqueue. */
   content?: Content;
   /** The body of a batch or an import. */
   rows?: Row[];
@@ -45,7 +45,7 @@ export const routes = {
   delete: 'DELETE /v1/kv',
   increment: 'POST /v1/kv',
   renew: 'POST /v1/kv',
-  append: 'POST /v1/kv',
+  enqueue: 'POST /v1/kv',
   release: 'POST /v1/kv',
   claim: 'POST /v1/claim',
   redrive: 'POST /v1/redrive',

@@ -58,7 +58,7 @@ const claim: Operation = {
       if (key === undefined || job === undefined) return { status: 204 };
       const attempt = (job.attempts ?? 0) + 1;
       const outcome = rewrite(store, key, job, { attempts: attempt, hold: { seconds, policy } });
-      return { ...outcome, ...job.content, heldFor: remainderOf(seconds), attempt };
+      return { ...outcome, ...job.content, claimExpiresIn: remainderOf(seconds), attempt };
     });
   },
 };

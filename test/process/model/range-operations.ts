@@ -36,30 +36,35 @@ const list: Operation = {
     'values',
     'count',
     'consistency',
-    'expires',
+    'includeTtl',
   ],
   validate(request) {
-    const { count, limit, reverse, delimiter, values, expires, consistency } = request.query;
+    const { count, limit, reverse, delimiter, values, includeTtl, consistency } = request.query;
     return [
       ...validateRange(request),
       count === 'true' && countDefined(limit, reverse, delimiter, values) > 0 && 400,
-      expires === 'true' &&
+      includeTtl === 'true' &&
         (count === 'true' || delimiter !== undefined || consistency === 'eventual') &&
         400,
     ];
   },
   apply(request, store) {
-    const { prefix = '', count, reverse, delimiter, values, expires } = request.query;
+    const { prefix = '', count, reverse, delimiter, values, includeTtl } = request.query;
     const entries = entriesIn(request, store);
     if (count === 'true') return { status: 200, count: entries.length };
     const rows = new Map<string, object>();
     for (const [key, { content, version, ttl }] of entries) {
       const at = delimiter === undefined ? -1 : key.indexOf(delimiter, prefix.length);
       const level = key.slice(0, at + (delimiter?.length ?? 0));
-      const expiresIn = remainderOf(expires === 'true' ? ttl : undefined);
+      const expiresIn = remainderOf(includeTtl === 'true' ? ttl : undefined);
       if (at >= 0) rows.set(level, { prefix: level });
       else
-        rows.set(key, { key, version, expiresIn, ...(values === 'true' ? content : { type: content.type }) });
+        rows.set(key, {
+          key,
+          version,
+          expiresIn,
+          ...(values === 'true' ? content : { contentType: content.contentType }),
+        });
     }
     return { status: 200, keys: reverse === 'true' ? [...rows.values()].reverse() : [...rows.values()] };
   },
@@ -81,13 +86,19 @@ const deleteRange: Operation = {
 };
 
 const history: Operation = {
-  parameters: ['key', 'limit', 'after', 'values', 'expires'],
-  apply({ query: { key = '', values, expires } }, store) {
+  parameters: ['key', 'limit', 'after', 'values', 'includeTtl'],
+  apply({ query: { key = '', values, includeTtl } }, store) {
     const versions = store.changesOf(key).map(({ version, content, created, isExpiring }) => {
       if (content === undefined) return { version, deleted: true };
       const bytes = bytesOf(content).length;
-      const expiring = expires === 'true' && isExpiring === true ? true : undefined;
-      return { version, created, expiring, bytes, ...(values === 'true' ? content : { type: content.type }) };
+      const expiring = includeTtl === 'true' && isExpiring === true ? true : undefined;
+      return {
+        version,
+        created,
+        expiring,
+        bytes,
+        ...(values === 'true' ? content : { contentType: content.contentType }),
+      };
     });
     return { status: 200, key, versions: versions.reverse() };
   },
@@ -102,10 +113,10 @@ const exportKeys: Operation = {
       const expiresAt = expires ? expect.any(String) : undefined;
       const isDelayedJob = hold !== undefined && hold.policy === undefined && tagOf(key) !== undefined;
       const notBefore = isDelayedJob ? expect.any(String) : undefined;
-      return { key, ...content, version, ttl: remainderOf(ttl), with: owner, expiresAt, notBefore };
+      return { key, ...content, version, ttl: remainderOf(ttl), owner, expiresAt, notBefore };
     });
     const omitsExpiring = request.query.omitExpiring === 'true';
-    const keys = rows.filter((row) => !omitsExpiring || countDefined(row.ttl, row.with) === 0);
+    const keys = rows.filter((row) => !omitsExpiring || countDefined(row.ttl, row.owner) === 0);
     return { status: 200, keys, omitted: rows.length - keys.length };
   },
 };

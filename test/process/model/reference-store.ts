@@ -26,8 +26,8 @@ export const anyValue = { asymmetricMatch: () => true };
 /** A value and its content type, in the form that JSON bodies use. */
 export interface Content {
   value?: string | undefined;
-  base64?: string | undefined;
-  type?: string | undefined;
+  valueBase64?: string | undefined;
+  contentType?: string | undefined;
 }
 
 export interface Expiry {
@@ -65,8 +65,8 @@ export function compareBytes(a: string, b: string): number {
   return Buffer.compare(Buffer.from(a), Buffer.from(b));
 }
 
-export function bytesOf({ value = '', base64 }: Content): Buffer {
-  return base64 === undefined ? Buffer.from(value) : Buffer.from(base64, 'base64');
+export function bytesOf({ value = '', valueBase64 }: Content): Buffer {
+  return valueBase64 === undefined ? Buffer.from(value) : Buffer.from(valueBase64, 'base64');
 }
 
 export class ReferenceStore {

@@ -20,7 +20,7 @@ const atomic = new Set([
   'delete',
   'increment',
   'renew',
-  'append',
+  'enqueue',
   'claim',
   'release',
   'redrive',
@@ -59,7 +59,7 @@ class Sequence implements SequenceContext {
   startCursor = '';
   lastExport: Row[] = [];
   private readonly events: WatchEvent[] = [];
-  private stream: AsyncGenerator<WatchEvent | 'live'> | undefined;
+  private stream: AsyncGenerator<WatchEvent | 'synced'> | undefined;
   private readonly watching = new AbortController();
   /** The requests that had an idempotency key, the latest first. */
   private readonly retryable: Request[] = [];
@@ -77,7 +77,7 @@ class Sequence implements SequenceContext {
       this.session.fetch({ operation: 'watch', query: { prefix: this.prefix, ...query } }, 0);
     this.startCursor = ((await (await watch({ wait: '0' })).json()) as { cursor: string }).cursor;
     this.stream = readEvents(await watch({ values: 'true' }), this.watching.signal);
-    expect((await this.stream.next()).value).toBe('live');
+    expect((await this.stream.next()).value).toBe('synced');
   }
 
   stopWatch(): void {
@@ -133,7 +133,7 @@ class Sequence implements SequenceContext {
       // After a timeout, the comparison below shows the missing events.
       const next = await stream?.next().catch(() => undefined);
       if (next?.done !== false) break;
-      if (next.value !== 'live') events.push(next.value);
+      if (next.value !== 'synced') events.push(next.value);
     }
     clearTimeout(timer);
     const sorted = sortEvents(this.session.withAliases(events));

@@ -15,7 +15,7 @@ export interface WatchEvent extends Json {
 /** The part of a job key or a dead-letter key that the server generates. */
 const generatedName = /0\d{15}\.[\da-z-]+|(?<=~dead\/[^"]+~)[\da-z]+-[\da-z]+/g;
 /** Fields that describe the placement of a key or are meant for humans. */
-const ignoredFields = new Set(['partition', 'epoch', 'acks', 'some', 'detail', 'code', 'more']);
+const ignoredFields = new Set(['partition', 'epoch', 'acks', 'sampleKeys', 'detail', 'code', 'more']);
 
 export class Session {
   /** The generated names in the order of their first appearance. The model knows them by `nameAlias`. */
@@ -29,12 +29,12 @@ export class Session {
     if (response.headers.get('Content-Type') === 'text/event-stream') {
       const events: WatchEvent[] = [];
       for await (const event of readEvents(response)) {
-        if (event === 'live') break;
+        if (event === 'synced') break;
         events.push(event);
       }
       return { status: 200, events: sortEvents(this.withAliases(events)) };
     }
-    const { after, cursor, changes, ...page } = await readOutcome(request, response);
+    const { nextAfter: after, cursor, changes, ...page } = await readOutcome(request, response);
     const next = (parameters: Request['query']) =>
       this.send({ ...request, query: { ...request.query, ...parameters } }, worker + 1);
     if (typeof cursor === 'string') {
@@ -66,7 +66,7 @@ export class Session {
       'If-Match': ifMatch?.replace(/[\d-]+/g, '"$&"'),
       'If-None-Match': ifNoneMatch?.replace(/[\d-]+/g, '"$&"'),
       'Idempotency-Key': idempotencyKey,
-      'Content-Type': content?.type,
+      'Content-Type': content?.contentType,
       'Last-Event-ID': operation === 'watch' && query.since !== '\0' ? take('since') : undefined,
     }).filter((header): header is [string, string] => header[1] !== undefined);
     const path = keyInPath === undefined ? route : `${route}/${encodeURIComponent(keyInPath)}`;
@@ -111,8 +111,8 @@ async function readOutcome({ operation }: Request, response: Response): Promise<
     expiresIn: expiresIn === null ? undefined : Number(expiresIn),
   };
   if (status === 200 && (operation === 'get' || operation === 'head')) {
-    const value = isUtf8(bytes) ? { value: bytes.toString() } : { base64: bytes.toString('base64') };
-    return { ...outcome, type: headers.get('Content-Type'), ...(operation === 'get' && value) };
+    const value = isUtf8(bytes) ? { value: bytes.toString() } : { valueBase64: bytes.toString('base64') };
+    return { ...outcome, contentType: headers.get('Content-Type'), ...(operation === 'get' && value) };
   }
   if (bytes.length === 0) return outcome;
   if (headers.get('Content-Type') === 'application/x-ndjson') {
@@ -128,17 +128,17 @@ async function readOutcome({ operation }: Request, response: Response): Promise<
     return { ...outcome, rows: body.rows, applied };
   }
   if (outcome.version !== undefined) expect(body.version).toBe(outcome.version);
-  const defaults = { export: { omitted: 0 }, import: { expired: 0, conflicts: 0, ownerless: 0 } }[
+  const defaults = { export: { omitted: 0 }, import: { expired: 0, conflicts: 0, ownerMissing: 0 } }[
     operation as string
   ];
   return { ...outcome, ...defaults, ...body };
 }
 
-/** Yields the events of an SSE response in the form of long-poll changes, and `live` for that event. */
+/** Yields the events of an SSE response in the form of long-poll changes, and `synced` for that event. */
 export async function* readEvents(
   response: Response,
   signal: AbortSignal = new AbortController().signal,
-): AsyncGenerator<WatchEvent | 'live'> {
+): AsyncGenerator<WatchEvent | 'synced'> {
   let text = '';
   for await (const chunk of response.body?.pipeThrough(new TextDecoderStream(), { signal }) ?? []) {
     const blocks = (text + chunk).split('\n\n');
@@ -146,7 +146,7 @@ export async function* readEvents(
     for (const block of blocks) {
       const name = /^event: (.*)$/m.exec(block)?.[1];
       const data = parse(/^data: (.*)$/m.exec(block)?.[1] ?? '{}') as WatchEvent;
-      if (name === 'live') yield name;
+      if (name === 'synced') yield name;
       else if (name === 'put') yield data;
       else if (name === 'delete') yield { ...data, deleted: true };
       else if (name !== undefined && name !== 'cursor') throw new Error(`unexpected event: ${block}`);

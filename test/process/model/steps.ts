@@ -52,8 +52,10 @@ const consistency = maybe(20, 'eventual', 'linearizable');
 const wait = maybe(3, 1);
 
 const content = merged(
-  oneOf<object>(...['', 'text', '7', '-3', '41\n', 'é"\n'].map((value) => ({ value })), { base64: '/wAB' }),
-  record({ type: maybe(30, 'text/plain', 'application/json; charset=utf-8') }),
+  oneOf<object>(...['', 'text', '7', '-3', '41\n', 'é"\n'].map((value) => ({ value })), {
+    valueBase64: '/wAB',
+  }),
+  record({ contentType: maybe(30, 'text/plain', 'application/json; charset=utf-8') }),
 );
 const versions = ['<current>', '<current>', '<previous>', '*'];
 const headerConditions = {
@@ -82,7 +84,7 @@ function row(op: string, key: Arbitrary<string>, fields: Fields, ...more: Arbitr
 }
 
 const putRow = (key: Arbitrary<string>, ttls: number[]) =>
-  row('put', key, { ...rowConditions, ttl: maybe(30, ...ttls, 'keep'), with: owner(10) }, content);
+  row('put', key, { ...rowConditions, ttl: maybe(30, ...ttls, 'keep'), owner: owner(10) }, content);
 
 /** A batch orders operations per key only, so it gets one tagged key: those can depend on each other. */
 const batchRows = taggedKey.chain((tagged) => {
@@ -108,7 +110,7 @@ const transactionWrite = weighted(
     2,
     row('increment', transactionKey, { by: amount, ...bounds, ...rowConditions, ttl: maybe(25, ...seconds) }),
   ],
-  [2, row('append', queueName, { delay: maybe(25, ...seconds) }, content)],
+  [2, row('enqueue', queueName, { delay: maybe(25, ...seconds) }, content)],
 );
 const transaction = record({
   if: weighted<unknown>([2, fc.constant([])], [1, fc.array(transactionCondition, { maxLength: 2 })]),
@@ -132,7 +134,10 @@ const importRow = weighted<object>(
       content,
     ),
   ],
-  [2, merged(record({ key: oneOf('@{t}p', '@{t}/d'), with: oneOf('@{t}o'), ttl: maybe(4, 1_000) }), content)],
+  [
+    2,
+    merged(record({ key: oneOf('@{t}p', '@{t}/d'), owner: oneOf('@{t}o'), ttl: maybe(4, 1_000) }), content),
+  ],
   [
     1,
     record({
@@ -154,7 +159,7 @@ function invalidOption(operation: OperationName): Arbitrary<object> {
   const all = new Set(['unknown', ...Object.values(operations).flatMap((other) => other.parameters)]);
   const unsupported = [...all].filter((name) => !parameters.includes(name));
   const queries = [
-    ...unsupported.map((name) => ({ [name]: name === 'append' ? '' : '1' })),
+    ...unsupported.map((name) => ({ [name]: name === 'enqueue' ? '' : '1' })),
     ...parameters.map((name) => ({ [name]: malformedValue })),
   ];
   // Reads of many keys have no ETag, so conditional headers are no options of theirs.
@@ -187,8 +192,8 @@ const idempotent = (route: string) => ({
 const readQuery = {
   key: anyKey,
   consistency,
-  atLeast: maybe(10, '<latest>'),
-  expires: flag(25),
+  minVersion: maybe(10, '<latest>'),
+  includeTtl: flag(25),
   version: maybe(12, '<current>', '<previous>'),
   wait,
 };
@@ -202,7 +207,7 @@ const retryPolicy = {
 
 /** These set up owners and dependent keys more often than independent options would. */
 const ownerPut = request('put', { key: oneOf('@{t}o'), ttl: maybe(50, ...seconds) }, { content });
-const dependentPut = request('put', { key: taggedKey, with: oneOf('@{t}o') }, { content });
+const dependentPut = request('put', { key: taggedKey, owner: oneOf('@{t}o') }, { content });
 
 const anyRequest = weighted(
   [4, ownerPut],
@@ -213,7 +218,7 @@ const anyRequest = weighted(
     16,
     request(
       'put',
-      { key: anyKey, ttl: maybe(40, ...seconds, ...longSeconds, 'keep', 'keep', 0), with: owner(20), wait },
+      { key: anyKey, ttl: maybe(40, ...seconds, ...longSeconds, 'keep', 'keep', 0), owner: owner(20), wait },
       { content, ...headerConditions, ...idempotent('key') },
     ),
   ],
@@ -237,8 +242,8 @@ const anyRequest = weighted(
   [
     7,
     request(
-      'append',
-      { key: queueName, append: oneOf(''), delay: maybe(25, ...seconds, 0) },
+      'enqueue',
+      { key: queueName, enqueue: oneOf(''), delay: maybe(25, ...seconds, 0) },
       { content, ...rareConditions, ...idempotent('queue') },
     ),
   ],
@@ -271,7 +276,7 @@ const anyRequest = weighted(
         delimiter: maybe(25, '/', '}'),
         values: flag(40),
         count: flag(15),
-        expires: flag(25),
+        includeTtl: flag(25),
         consistency,
       },
       {},
@@ -279,7 +284,7 @@ const anyRequest = weighted(
     ),
   ],
   [2, request('deleteRange', { dryRun: flag(25), all: flag(8) }, {}, range)],
-  [2, request('history', { key: anyKey, limit: pageSize, values: flag(50), expires: flag(40) })],
+  [2, request('history', { key: anyKey, limit: pageSize, values: flag(50), includeTtl: flag(40) })],
   [3, request('export', { omitExpiring: flag(25), limit: pageSize }, {}, range)],
   [
     4,
@@ -287,7 +292,7 @@ const anyRequest = weighted(
       'import',
       {
         partial: flag(30),
-        existing: maybe(45, 'keep', 'replace'),
+        onConflict: maybe(45, 'skip', 'overwrite'),
         dryRun: flag(15),
         missingOwner: maybe(25, 'report'),
       },

@@ -6,15 +6,15 @@ import { Version } from './reference-store.js';
 import type { Content, Entry, Hold, ReferenceStore } from './reference-store.js';
 
 export const conditionFields = ['ifMatch', 'ifNoneMatch', 'ifAbsent'];
-export const contentFields = ['value', 'base64', 'type'];
+export const contentFields = ['value', 'valueBase64', 'contentType'];
 export const deleteFields = ['ifMatch', 'ifNoneMatch'];
-export const putFields = [...contentFields, ...conditionFields, 'ttl', 'with'];
+export const putFields = [...contentFields, ...conditionFields, 'ttl', 'owner'];
 
 /** The outcome of a retry whose lock or claim has ended. The first attempt was applied. */
 export const leaseOver = { status: 409, applied: 'unknown' };
 
-export function contentOf({ value, base64, type }: Content): Content {
-  return { value, base64, type };
+export function contentOf({ value, valueBase64, contentType }: Content): Content {
+  return { value, valueBase64, contentType };
 }
 
 /** Returns whether `list`, which is `*` or comma-separated versions, matches an entry. */
@@ -34,12 +34,12 @@ export function meetsCondition(row: Row, entry: Entry | undefined): boolean {
 
 /** Moves dependent keys to the end, because a request may write an owner at any position. */
 export function ownersFirst(rows: Row[]): Row[] {
-  return [...rows].sort((a, b) => countDefined(a.with) - countDefined(b.with));
+  return [...rows].sort((a, b) => countDefined(a.owner) - countDefined(b.owner));
 }
 
 /** Validates the options of a write of any kind. */
 export function validateWrite(row: Row): Violations {
-  const { op, key, ttl, with: owner, ifMatch, ifNoneMatch, ifAbsent } = row;
+  const { op, key, ttl, owner, ifMatch, ifNoneMatch, ifAbsent } = row;
   const isPlain = (op === 'put' || op === 'delete') && countDefined(ttl, owner) === 0;
   return [
     countDefined(ifMatch, ifNoneMatch, ifAbsent) > 1 && 400,
@@ -49,7 +49,7 @@ export function validateWrite(row: Row): Violations {
     ttl === 0 && 400,
     owner === key && 400,
     owner !== undefined && (tagOf(key) === undefined || tagOf(key) !== tagOf(owner)) && 409,
-    op === 'append' && tagOf(key) === undefined && 400,
+    op === 'enqueue' && tagOf(key) === undefined && 400,
   ];
 }
 
@@ -59,7 +59,7 @@ export function applyWrite(store: ReferenceStore, row: Row, version = new Versio
   if (row.op === 'put') return put(store, row, version);
   if (row.op === 'increment') return increment(store, row, version);
   if (row.op === 'renew') return renew(current, Number(row.ttl));
-  if (row.op === 'append') {
+  if (row.op === 'enqueue') {
     const key = row.key + store.generateName();
     store.set(key, { content: contentOf(row), version, hold: holdOf(row) });
     return { status: 201, key, version };
@@ -70,7 +70,7 @@ export function applyWrite(store: ReferenceStore, row: Row, version = new Versio
 }
 
 function put(store: ReferenceStore, row: Row, version: Version): Outcome {
-  const { key, with: owner } = row;
+  const { key, owner } = row;
   const current = store.get(key);
   if (row.ttl === 'keep' && current === undefined) return { status: 412 };
   // Dependent keys cannot be chained.
@@ -95,7 +95,7 @@ function increment(store: ReferenceStore, row: Row, version: Version): Outcome {
   const sum = /^-?\d+\n?$/.test(text) ? Number(text) + by : NaN;
   if (!(sum >= min && sum <= max)) return { status: 409, rows: [rowOf(store, key)] };
   const ttl = current === undefined ? (row.ttl as number | undefined) : current.ttl;
-  const content = { value: String(sum), type: current?.content.type };
+  const content = { value: String(sum), contentType: current?.content.contentType };
   store.set(key, { content, version, ttl, owner: current?.owner });
   return { status: 200, value: sum, version };
 }
@@ -104,7 +104,7 @@ function increment(store: ReferenceStore, row: Row, version: Version): Outcome {
 function renew(entry: Entry | undefined, seconds: number): Outcome {
   if (entry?.hold?.policy !== undefined) {
     entry.hold.seconds = Math.max(entry.hold.seconds, seconds);
-    return { status: 200, version: entry.version, heldFor: remainderOf(entry.hold.seconds) };
+    return { status: 200, version: entry.version, claimExpiresIn: remainderOf(entry.hold.seconds) };
   }
   if (entry?.ttl === undefined) return { status: 412, version: entry?.version };
   entry.ttl = Math.max(entry.ttl, seconds);
@@ -113,7 +113,7 @@ function renew(entry: Entry | undefined, seconds: number): Outcome {
 
 /** Applies a write that stands alone: a single-key request, or an operation of a batch. */
 export function applySingleWrite(store: ReferenceStore, row: Row, idempotencyKey?: string): Outcome {
-  const { op, key, ttl, with: owner, ifMatch, by, min, max, delay } = row;
+  const { op, key, ttl, owner, ifMatch, by, min, max, delay } = row;
   const ifNoneMatch = requiresAbsence(row) ? '*' : row.ifNoneMatch;
   const identity = [op, contentOf(row), ttl, owner, ifMatch, ifNoneMatch, by, min, max, delay];
   const replay = (first: Outcome): Outcome => {

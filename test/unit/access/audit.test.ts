@@ -50,9 +50,9 @@ describe('the audit log', () => {
   it('records the identity, verb and key of a write', () => {
     const { ask, read } = audited('writes');
     ask(put);
-    const who = expect.stringMatching(/^shop, by the token with the hash [\da-f]{8}…$/) as unknown;
+    const subject = expect.stringMatching(/^shop, by the token with the hash [\da-f]{8}…$/) as unknown;
     const time = '1970-01-01T00:00:00.000Z';
-    const line = { time, audit: 'done', who, verb: 'write', key: 'shop/1', status: 201 };
+    const line = { time, audit: 'allowed', subject, verb: 'write', key: 'shop/1', status: 201 };
     expect(read()).toEqual([{ ...line, requestId: 'order-1', address: '10.0.0.7' }]);
   });
 
@@ -74,7 +74,7 @@ describe('the audit log', () => {
         { audit: 'denied', verb: 'delete', prefix: 'shop/', status: 403 },
         {
           audit: 'denied',
-          who: expect.stringContaining('the token with the hash') as unknown,
+          subject: expect.stringContaining('the token with the hash') as unknown,
           verb: 'write',
           key: 'shop/1',
           status: 401,
@@ -95,8 +95,8 @@ describe('the audit log', () => {
     ask(put, { ...visit, authorization: null });
     ask(put);
     expect(read()).toMatchObject([
-      { audit: 'would-deny', who: expect.stringContaining('shop, by') as unknown, status: 403 },
-      { audit: 'would-deny', who: 'nobody', status: 401 },
+      { audit: 'would-deny', subject: expect.stringContaining('shop, by') as unknown, status: 403 },
+      { audit: 'would-deny', subject: 'nobody', status: 401 },
     ]);
     expect(gate.wouldRefuse).toEqual({ unauthenticated: 1, forbidden: 1, limited: 0 });
   });
@@ -108,9 +108,9 @@ describe('the audit log', () => {
     ask({ type: 'deleteRange', range });
     ask(put);
     ask(put);
-    expect(read().map(({ audit, lost }) => [audit, lost])).toEqual([
-      ['done', 2],
-      ['done', undefined],
+    expect(read().map(({ audit, droppedLines }) => [audit, droppedLines])).toEqual([
+      ['allowed', 2],
+      ['allowed', undefined],
     ]);
   });
 

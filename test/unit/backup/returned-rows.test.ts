@@ -47,8 +47,8 @@ describe('restored keys', () => {
       .put(bytes('users/2'), Uint8Array.of(0xff))
       .put(bytes('other'), bytes('x'));
     expect(returned(partition, 'users/').rows).toEqual([
-      { key: 'users/2', base64: '/w==' },
-      { key: 'users/é', value: 'Eve', type: 'text/plain' },
+      { key: 'users/2', valueBase64: '/w==' },
+      { key: 'users/é', value: 'Eve', contentType: 'text/plain' },
     ]);
     expect(returned(partition, '').rows).toHaveLength(3);
   });
@@ -94,7 +94,7 @@ describe('restored keys', () => {
       .put(bytes('{w7}:é'), bytes('x'));
     expect(returned(partition, '{w7}').rows).toEqual([
       { key: '{w7}:é', value: 'x' },
-      { key: '{w7}:a', value: 'x', with: '{w7}:é' },
+      { key: '{w7}:a', value: 'x', owner: '{w7}:é' },
     ]);
   });
 });

@@ -219,7 +219,7 @@ describe('the exclusion checker', () => {
 });
 
 describe('job checkers', () => {
-  const writes = [put(1, { kind: 'append', key: 'q/', delayMs: 1_000 })];
+  const writes = [put(1, { kind: 'enqueue', key: 'q/', delayMs: 1_000 })];
   const finalState = new Map([['q/~dead/1', 'v1']]);
   const delivery = (number: number, fields: Partial<Delivery> = {}): Delivery => {
     const attempt = { number, max: 2 };
@@ -237,7 +237,7 @@ describe('job checkers', () => {
   it('accept a job that was finished, is still stored or was never acknowledged', () => {
     expect(rejectedBy({ writes, deliveries: [delivery(1), delivery(2, { finished: true })] })).toEqual([]);
     expect(rejectedBy({ writes, deliveries: [delivery(2), delivery(1)], finalState })).toEqual([]);
-    expect(rejectedBy({ writes: [failed(1, 'unknown', { kind: 'append' })] })).toEqual([]);
+    expect(rejectedBy({ writes: [failed(1, 'unknown', { kind: 'enqueue' })] })).toEqual([]);
   });
 
   it('reject a job that disappears unfinished', () => {
@@ -248,7 +248,7 @@ describe('job checkers', () => {
     ['a job that was stored twice', delivery(2, { key: 'q/2' }), 'job claims'],
     ['two claims with one version', delivery(2, { version: version(11) }), 'job claims'],
     [
-      'a claim that keeps the version of the append',
+      'a claim that keeps the version of the enqueue',
       delivery(0, { version: version(1), attempt: undefined }),
       'job claims',
     ],

@@ -51,7 +51,7 @@ it('matches the stored keys after any sequence of changes, resets and restarts',
         if (delivery === 'restart') folder = await KeptFolder.open(directory, 'cfg/');
         else await folder.take({ type: 'reset' });
         for (const listed of [...store.keys()].sort()) await put(listed);
-        await folder.take({ type: 'live' });
+        await folder.take({ type: 'synced' });
         needsListing = false;
       } else if (type === 'put') await put(name);
       else await folder.take({ type: 'delete', key: `cfg/${name}`, version: '', expired: false });

@@ -9,12 +9,12 @@ export function checkNoLostJob({ writes, deliveries, finalState }: History): Fin
   const finished = deliveries.filter((delivery) => delivery.finished).map(({ value }) => value);
   const accounted = new Set([...finished, ...(finalState?.values() ?? [])]);
   const lost = writes.find(
-    ({ kind, outcome, value = '' }) => kind === 'append' && outcome === 'applied' && !accounted.has(value),
+    ({ kind, outcome, value = '' }) => kind === 'enqueue' && outcome === 'applied' && !accounted.has(value),
   );
   return lost && `job ${lost.value ?? ''} of ${lost.key} is gone, and no consumer finished it`;
 }
 
-/** Checks that a retried append creates one job, and that each claim of a job has its own version. */
+/** Checks that a retried enqueue creates one job, and that each claim of a job has its own version. */
 export function checkClaims({ writes, deliveries }: History): Finding {
   const appendedAs = new Map(writes.map(({ value, version }) => [value, version]));
   const keys = new Map<string, string>();

@@ -1,4 +1,4 @@
-/** `work`: the consumer loop. It claims jobs, renews their claims while they run, and settles them. */
+/** `consume`: the consumer loop. It claims jobs, renews their claims while they run, and settles them. */
 import type { Collection } from './collection.js';
 import { AccessError, ConflictError, InvalidRequestError, UnsupportedError } from './errors.js';
 import { ask, storeOf, targetOf, valueIn } from './json-call.js';
@@ -18,8 +18,8 @@ export interface FailedJob<Value> extends ClaimedJob<Value | undefined> {
   readonly deadLettered: boolean;
 }
 
-/** Options for {@link work}. */
-export interface WorkOptions<Value> extends RetryOptions {
+/** Options for {@link consume}. */
+export interface ConsumeOptions<Value> extends RetryOptions {
   /** Number of jobs that are processed at the same time. @defaultValue 1 */
   concurrency?: number | undefined;
   /** Seconds until a job is delivered again if this process dies. @defaultValue 30 */
@@ -55,13 +55,13 @@ const permanentErrors = [AccessError, InvalidRequestError, UnsupportedError];
  * @throws {@link AccessError}, {@link InvalidRequestError} or {@link UnsupportedError} if the server rejects
  *   the claim request. Other errors are passed to `onError`.
  * @example
- * await work(kv, '{mails}/', (job) => send(job.value), { concurrency: 4, maxAttempts: 10 });
+ * await consume(kv, '{mails}/', (job) => send(job.value), { concurrency: 4, maxAttempts: 10 });
  */
-export async function work<Value>(
+export async function consume<Value>(
   collection: Collection<Value>,
   queue: string,
   handler: (job: Job<Value>) => unknown,
-  options: WorkOptions<Value> = {},
+  options: ConsumeOptions<Value> = {},
 ): Promise<void> {
   const { concurrency = 1, signal } = options;
   if (!Number.isInteger(concurrency) || concurrency < 1) {
@@ -90,13 +90,13 @@ class Consumer<Value> {
     string,
     { job: FailedJob<Value>; error: unknown; isReported: boolean }
   >();
-  private readonly onError: NonNullable<WorkOptions<Value>['onError']>;
+  private readonly onError: NonNullable<ConsumeOptions<Value>['onError']>;
 
   constructor(
     private readonly collection: Collection<Value>,
     private readonly queue: string,
     private readonly handler: (job: Job<Value>) => unknown,
-    private readonly options: WorkOptions<Value>,
+    private readonly options: ConsumeOptions<Value>,
   ) {
     this.onError = options.onError ?? logError;
   }
@@ -213,9 +213,9 @@ class Consumer<Value> {
       // The delimiter collapses the dead-letter queue into one row without a key.
       const target = targetOf('/v1/keys', { prefix, delimiter: deadLetterSegment, limit: '10', after });
       const call = { method: 'GET', target, field: 'keys', signal } as const;
-      const page = await ask<{ keys: { key?: string }[]; after?: string }>(store, call);
+      const page = await ask<{ keys: { key?: string }[]; nextAfter?: string }>(store, call);
       if (page.keys.some(({ key }) => key !== undefined && isJobOf(prefix, key))) return true;
-      ({ after } = page);
+      after = page.nextAfter;
     } while (after !== undefined);
     return false;
   }

@@ -1,6 +1,15 @@
-/** `work` and `claim` with an in-memory store behind an unreliable network. */
+/** `consume` and `claim` with an in-memory store behind an unreliable network. */
 import { afterEach, expect, it, jest } from '@jest/globals';
-import { append, claim, connect, InvalidRequestError, json, release, withLock, work } from '@kvorum/client';
+import {
+  enqueue,
+  claim,
+  connect,
+  InvalidRequestError,
+  json,
+  release,
+  withLock,
+  consume,
+} from '@kvorum/client';
 import type { Fetch, Job } from '@kvorum/client';
 import { MemoryStore } from '@kvorum/client/testing';
 
@@ -19,15 +28,15 @@ it('releases a job whose claim is aborted in transit, without counting an attemp
     return reply;
   };
   const kv = connect('http://store', { fetch });
-  const { key } = await append(kv, queue, 'job');
+  const { key } = await enqueue(kv, queue, 'job');
   await expect(claim(kv, queue, { signal: aborting.signal })).rejects.toThrow('canceled');
   expect(await claim(kv, queue)).toMatchObject({ key, attempt: 1 });
 });
 
 it('reports the key of an undecodable job, and does not redeliver it immediately', async () => {
   const kv = connect('http://store', { fetch: new MemoryStore().fetch });
-  const { key } = await append(kv, queue, 'not JSON');
-  await append(kv, queue, '"valid"');
+  const { key } = await enqueue(kv, queue, 'not JSON');
+  await enqueue(kv, queue, '"valid"');
   const jobs = kv.collection('', json<string>());
   await expect(claim(jobs, queue, { retryAfter: 600 })).rejects.toThrow(key);
   expect((await claim(jobs, queue))?.value).toBe('valid');
@@ -37,7 +46,7 @@ it('stays below the listener limit of a signal, whatever the concurrency', async
   const kv = connect('http://store', { fetch: new MemoryStore().fetch });
   const stopping = new AbortController();
   const added = jest.spyOn(AbortSignal.prototype, 'addEventListener');
-  const working = work(kv, queue, () => undefined, { concurrency: 32, signal: stopping.signal });
+  const working = consume(kv, queue, () => undefined, { concurrency: 32, signal: stopping.signal });
   const signals = [...added.mock.contexts];
   added.mockRestore();
   stopping.abort();
@@ -55,7 +64,7 @@ it('reports a job whose claim expired before it could be deleted', async () => {
     if (init.method === 'DELETE') await claim(direct, queue, { waitMs: 20_000 });
     return store.fetch(url, init);
   };
-  const { key } = await append(direct, queue, 'job');
+  const { key } = await enqueue(direct, queue, 'job');
   const stopping = new AbortController();
   const failed: unknown[] = [];
   const options = {
@@ -63,20 +72,20 @@ it('reports a job whose claim expired before it could be deleted', async () => {
     signal: stopping.signal,
     onError: (_: unknown, job?: object) => failed.push(job),
   };
-  await work(connect('http://store', { fetch }), queue, () => stopping.abort(), options);
+  await consume(connect('http://store', { fetch }), queue, () => stopping.abort(), options);
   expect(failed).toMatchObject([{ key, attempt: 1, deadLettered: false }]);
 });
 
 it('uses every attempt of a job that its handler releases before it throws', async () => {
   const kv = connect('http://store', { fetch: new MemoryStore().fetch });
-  await append(kv, queue, 'job');
+  await enqueue(kv, queue, 'job');
   const attempts: number[] = [];
   const handler = async (job: Job<string>) => {
     attempts.push(job.attempt);
     await release(kv, job, { delay: 0 });
     throw new Error('failed');
   };
-  await work(kv, queue, handler, { untilEmpty: true, maxAttempts: 3, retryAfter: 0, onError: jest.fn() });
+  await consume(kv, queue, handler, { untilEmpty: true, maxAttempts: 3, retryAfter: 0, onError: jest.fn() });
   expect(attempts).toEqual([1, 2, 3]);
 });
 
@@ -96,7 +105,7 @@ it('does not charge a new job with the failure of a deleted job that had the sam
     throw new Error('failed');
   };
   const onError = () => void kv.put(key, 'second');
-  await work(kv, queue, handler, { retryAfter: 0, signal: stopping.signal, onError });
+  await consume(kv, queue, handler, { retryAfter: 0, signal: stopping.signal, onError });
   expect(seen).toEqual(['first 1', 'second 1']);
 });
 
@@ -115,11 +124,11 @@ function connectWithSlowFailure(store: MemoryStore) {
 
 it('runs a job whose claim request was retried for longer than the TTL', async () => {
   const store = new MemoryStore();
-  await append(connect('http://store', { fetch: store.fetch }), queue, 'job');
+  await enqueue(connect('http://store', { fetch: store.fetch }), queue, 'job');
   const [handler, onError] = [jest.fn(), jest.fn<() => void>()];
   const stopping = new AbortController();
   for (const mock of [handler, onError]) mock.mockImplementation(() => stopping.abort());
-  await work(connectWithSlowFailure(store), queue, handler, { ttl: 15, signal: stopping.signal, onError });
+  await consume(connectWithSlowFailure(store), queue, handler, { ttl: 15, signal: stopping.signal, onError });
   expect([handler.mock.calls.length, onError.mock.calls]).toEqual([1, []]);
 });
 
@@ -129,5 +138,5 @@ it('runs the work of a lock whose request was retried for longer than the TTL', 
 
 it.each([0, 1.5, NaN])('rejects a concurrency of %d', async (concurrency) => {
   const kv = connect('http://store', { fetch: new MemoryStore().fetch });
-  await expect(work(kv, queue, () => undefined, { concurrency })).rejects.toThrow(InvalidRequestError);
+  await expect(consume(kv, queue, () => undefined, { concurrency })).rejects.toThrow(InvalidRequestError);
 });
