@@ -7,11 +7,13 @@ export const tableEnd = '<!-- end of alerts -->';
 export function alertTable(groups: readonly AlertGroup[]): string {
   const rows = groups.flatMap(({ about, alerts }) =>
     alerts.map(({ name, severity, holdsFor, meaning }) => {
-      const after = holdsFor === '0s' ? 'at once' : holdsFor;
+      const after = holdsFor === '0s' ? 'immediately' : holdsFor;
       return `| ${about} | [${name}](runbooks/${name}.md) | ${severity} | ${after} | ${meaning} |`;
     }),
   );
-  return ['| about | alert | severity | after | fires when |', '|---|---|---|---|---|', ...rows].join('\n');
+  return ['| Area | Alert | Severity | Fires after | Condition |', '|---|---|---|---|---|', ...rows].join(
+    '\n',
+  );
 }
 
 /**

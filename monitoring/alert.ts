@@ -21,7 +21,7 @@ export interface Alert {
    * immediately.
    */
   holdsFor: string;
-  /** Text for the "fires when" column of the table. */
+  /** Text for the "Condition" column of the table. */
   meaning: string;
   /** One-line summary, as a Prometheus template. */
   summary: string;
@@ -42,5 +42,5 @@ export const select = selectWithin(anyCluster);
 
 /** Template fragments that identify the cluster, process or worker in an alert's annotations. */
 export const theCluster = '{{ $labels.namespace }}/{{ $labels.cluster }}';
-export const theProcess = `{{ $labels.instance }} of ${theCluster}`;
-export const theWorker = `{{ $labels.worker }} of ${theCluster}`;
+export const theProcess = `{{ $labels.instance }} in ${theCluster}`;
+export const theWorker = `{{ $labels.worker }} in ${theCluster}`;

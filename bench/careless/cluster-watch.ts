@@ -64,7 +64,7 @@ export class ClusterWatch {
     for (const [, count] of controller.matchAll(failovers)) failedOver += Number(count);
     const streamsEnded = new Map<string, number>();
     for (const { url } of this.workers) {
-      const ended = /^kvorum_streams_closed_total\{.*reason="(\w+)".*\} (\d+)$/gm;
+      const ended = /^kvorum_peer_connections_closed_total\{.*reason="(\w+)".*\} (\d+)$/gm;
       for (const [, reason = '', count] of (await metricsOf(url)).matchAll(ended))
         streamsEnded.set(reason, (streamsEnded.get(reason) ?? 0) + Number(count));
     }

@@ -20,7 +20,7 @@ export function judgeCareless({ careless, ordinary, harm }: CarelessRun, memoryB
   const reference = ordinary.seen.latencies.quantileMillis(0.99);
   const ratio = p99 / reference;
   const most = Math.max(...harm.peakBytes.map(({ bytes }) => bytes));
-  const cut = harm.streamsEnded.get('queueFull') ?? 0;
+  const cut = harm.streamsEnded.get('queue_full') ?? 0;
   const mebibytes = (bytes: number) => `${(bytes / 1024 ** 2).toFixed(0)} MiB`;
   return [
     {

@@ -12,7 +12,7 @@ export interface SharedWork {
 }
 
 const seriesOf: Record<keyof SharedWork, string> = {
-  turns: 'kvorum_event_loop_turns_total',
+  turns: 'kvorum_event_loop_flushes_total',
   commits: 'kvorum_log_commit_entries_count',
   entries: 'kvorum_log_commit_entries_sum',
 };

@@ -48,7 +48,7 @@ cluster:
   # true: no object is changed and no worker restarted (scaling, upgrades). Failover and repair go on.
   paused: false
   # After a disaster: accepts that data is lost which no disk holds any more. The code is in `kubectl get kv kv -o wide`'s
-  # message and stands for just that loss; see docs/runbooks/KvorumWithoutQuorum.md.
+  # message and stands for just that loss; see docs/runbooks/KvorumQuorumLost.md.
   acceptLoss: ''
   # The backup that a new store is made from: {target: {s3: {bucket: acme, prefix: kvorum}}, credentials: {secretName: kv-backup}},
   # or {target: {claim: {name: backups}}}. It counts only while there is no store, so it can stay; see docs/backup.md.

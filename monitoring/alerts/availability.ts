@@ -10,76 +10,80 @@ const heard = `label_replace(${heartbeatAge} < 10, "peer", "$1", "worker", "(.+)
 
 export const availabilityAlerts: AlertGroup = {
   name: 'kvorum-availability',
-  about: 'is it up',
+  about: 'Availability',
   alerts: [
     {
-      name: 'KvorumWithoutQuorum',
+      name: 'KvorumQuorumLost',
       severity: 'critical',
       holdsFor: '30s',
       expr: `max by (${clusterLabels}) (${select('kvorum_cluster_partitions', 'state="without_quorum"')}) > 0`,
-      meaning: 'keys are neither read nor written: too few of their workers are there, or none may lead them',
-      summary: `Some keys of ${theCluster} can be neither read nor written`,
+      meaning:
+        'partitions are unavailable: too few of their workers are up, or no replica is eligible as primary',
+      summary: `Partitions of ${theCluster} have no quorum`,
       description:
-        '{{ $value }} partitions have too few of their workers, or none that may lead them. Nothing is lost by waiting; delete no volume.',
+        '{{ $value }} partitions cannot be read or written because too few of their workers are up or no ' +
+        'replica is eligible as primary. Waiting loses no data. Do not delete any volume.',
     },
     {
       name: 'KvorumRequestsFailing',
       severity: 'critical',
       holdsFor: '5m',
       expr: `${requests('code=~"5.."')} / ${requests('')} > 0.01`,
-      meaning: 'more than one request in a hundred fails by no fault of its client',
-      summary: `Requests to ${theCluster} fail`,
-      description: '{{ $value | humanizePercentage }} of the requests are answered by 5xx.',
+      meaning: 'more than 1% of requests fail with a server error',
+      summary: `Requests to ${theCluster} are failing`,
+      description: '{{ $value | humanizePercentage }} of requests fail with a 5xx status.',
     },
     {
       name: 'KvorumWorkerDown',
       severity: 'warning',
       holdsFor: '1m',
       expr: `max by (${clusterLabels}, worker) (${heartbeatAge}) > 15`,
-      meaning: 'the controller has heard nothing of a worker',
+      meaning: 'the controller receives no heartbeats from a worker',
       summary: `Worker ${theWorker} is down`,
       description:
-        'Nothing was heard of it for {{ $value | humanizeDuration }}. Its keys are served by others, with a copy fewer until it returns or is replaced.',
+        'The last heartbeat was {{ $value | humanizeDuration }} ago. Its partitions have one replica ' +
+        'fewer until it recovers or is replaced.',
     },
     {
       name: 'KvorumWorkerRestarts',
       severity: 'warning',
       holdsFor: '0s',
       expr: `changes(${select('process_start_time_seconds', 'component="worker"')}[30m]) > 2`,
-      meaning: 'a worker was started anew three times in half an hour',
-      summary: `Worker ${theProcess} restarts again and again`,
+      meaning: 'a worker restarted at least three times in 30 minutes',
+      summary: `Worker ${theProcess} is restarting repeatedly`,
       description:
-        'It was started anew {{ $value }} times within 30 minutes. What it wrote before it ended says why.',
+        'The worker restarted {{ $value }} times in 30 minutes. Check the log of its previous process.',
     },
     {
       name: 'KvorumPeerUnreachable',
       severity: 'warning',
       holdsFor: '5m',
       expr: `${select('kvorum_peer_connected')} == 0 and on (${clusterLabels}, peer) ${heard}`,
-      meaning: 'a worker has no stream to another one that the controller hears of',
-      summary: `${theProcess} does not reach {{ $labels.peer }}`,
+      meaning: 'a worker cannot connect to a peer that the controller can reach',
+      summary: `${theProcess} cannot reach {{ $labels.peer }}`,
       description:
-        'The controller hears of {{ $labels.peer }}, but these two have no stream: the network keeps them apart.',
+        'The controller receives heartbeats from {{ $labels.peer }}, but the two workers are not ' +
+        'connected. This indicates a network partition.',
     },
     {
       name: 'KvorumNotScraped',
       severity: 'warning',
       holdsFor: '5m',
       expr: `${select('up')} == 0`,
-      meaning: 'Prometheus knows of a process but gets no metrics from it',
-      summary: `No metrics from ${theProcess}`,
-      description:
-        'This {{ $labels.component }} does not answer Prometheus: it is down, it hangs, or the network keeps them apart.',
+      meaning: 'Prometheus has discovered a process but cannot scrape it',
+      summary: `Prometheus cannot scrape ${theProcess}`,
+      description: 'This {{ $labels.component }} is down, unresponsive or unreachable from Prometheus.',
     },
     {
-      name: 'KvorumAbsent',
+      name: 'KvorumMetricsAbsent',
       severity: 'critical',
       holdsFor: '5m',
       expr: `absent(${select('up')})`,
-      meaning: 'Prometheus knows of no process at all, so that no other alert could fire',
-      summary: 'Prometheus finds no process of Kvorum',
+      meaning: 'Prometheus has no Kvorum targets, so no other alert can fire',
+      summary: 'Prometheus has no Kvorum targets',
       description:
-        'Either all of it is gone, or Prometheus no longer finds it. No other alert of Kvorum can fire meanwhile.',
+        'Either all Kvorum processes are gone or service discovery is broken. No other Kvorum alert can ' +
+        'fire.',
     },
   ],
 };

@@ -8,77 +8,78 @@ const perProcess = { labels: processLabels, window: '5m' };
 
 export const latencyAlerts: AlertGroup = {
   name: 'kvorum-latency',
-  about: 'is it fast',
+  about: 'Latency',
   alerts: [
     {
-      name: 'KvorumSlowQuorum',
+      name: 'KvorumHighWriteLatency',
       severity: 'critical',
       holdsFor: '5m',
-      expr: `${quantileOf(select, 0.99, 'kvorum_quorum_write_seconds', perCluster)} > 0.5`,
-      meaning: 'one write in a hundred takes more than half a second to a quorum',
-      summary: `Writes to ${theCluster} are slow`,
-      description:
-        'One write in a hundred takes longer than {{ $value | humanizeDuration }} to be durable on a quorum.',
+      expr: `${quantileOf(select, 0.99, 'kvorum_quorum_write_duration_seconds', perCluster)} > 0.5`,
+      meaning: 'the p99 quorum write latency is above 500 ms',
+      summary: `Write latency of ${theCluster} is high`,
+      description: 'The p99 time until a write is durable on a quorum is {{ $value | humanizeDuration }}.',
     },
     {
       name: 'KvorumSlowDisk',
       severity: 'warning',
       holdsFor: '10m',
-      expr: `${quantileOf(select, 0.99, 'kvorum_log_fsync_seconds', perProcess)} > 0.1`,
-      meaning: 'a disk takes more than 100 ms to make a commit durable',
+      expr: `${quantileOf(select, 0.99, 'kvorum_log_fsync_duration_seconds', perProcess)} > 0.1`,
+      meaning: 'the p99 log commit latency of a worker is above 100 ms',
       summary: `The disk of ${theProcess} is slow`,
-      description:
-        'One commit in a hundred takes longer than {{ $value | humanizeDuration }} to be on the disk.',
+      description: 'The p99 log commit latency, including fsync, is {{ $value | humanizeDuration }}.',
     },
     {
       name: 'KvorumApplyLagging',
       severity: 'warning',
       holdsFor: '5m',
       expr: `${select('kvorum_apply_lag_entries')} > 60000`,
-      meaning: 'the table of a worker is far behind its log; at 120,000 entries writes are refused',
-      summary: `The table of ${theProcess} is far behind its log`,
+      meaning: 'a worker has more than 60,000 unapplied entries; writes are rejected at 120,000',
+      summary: `${theProcess} is slow to apply committed entries`,
       description:
-        '{{ $value | humanize }} committed entries wait to be applied; at 120,000 writes are refused.',
+        '{{ $value | humanize }} committed entries have not been applied to the table. Writes are ' +
+        'rejected at 120,000.',
     },
     {
       name: 'KvorumCheckpointLagging',
       severity: 'warning',
       holdsFor: '15m',
       expr: `${select('kvorum_store_file_bytes', 'file=~"log_wal|table_wal"')} > 512 * 1024 * 1024`,
-      meaning: 'a write-ahead file is larger than 512 MiB, so that reads slow down and the disk fills',
-      summary: `Checkpoints of ${theProcess} do not keep up`,
-      description: 'Its file {{ $labels.file }} has grown to {{ $value | humanize1024 }}B.',
+      meaning: 'a SQLite WAL is larger than 512 MiB, which slows reads and consumes disk space',
+      summary: `Checkpoints on ${theProcess} are falling behind`,
+      description: 'The file {{ $labels.file }} has grown to {{ $value | humanize1024 }}B.',
     },
     {
       name: 'KvorumOverloaded',
       severity: 'warning',
       holdsFor: '5m',
       expr: `rate(${select('kvorum_requests_overloaded_total')}[5m]) > 0`,
-      meaning: 'a worker refuses requests because too many are in flight',
-      summary: `${theProcess} refuses requests`,
+      meaning: 'a worker rejects requests because too many are in flight',
+      summary: `${theProcess} is overloaded`,
       description:
-        '{{ $value | humanize }} requests a second are answered by 429: more arrive than it can finish.',
+        'The worker rejects {{ $value | humanize }} requests per second with status 429 because too many ' +
+        'are in flight.',
     },
     {
       name: 'KvorumEventLoopLagging',
       severity: 'warning',
       holdsFor: '10m',
       expr: `${quantileOf(select, 0.99, 'kvorum_event_loop_delay_seconds', perProcess)} > 0.2`,
-      meaning: 'a process stands still at times; beyond 1.5 s others take it for dead',
-      summary: `${theProcess} stands still at times`,
+      meaning: 'the p99 event loop delay of a process is above 200 ms',
+      summary: `The event loop of ${theProcess} is lagging`,
       description:
-        'One timer in a hundred runs late by {{ $value | humanizeDuration }} or more; at 1.5 s others take it for dead.',
+        'The p99 event loop delay is {{ $value | humanizeDuration }}. A pause of 1.5 s can trigger a ' +
+        'failover.',
     },
     {
       name: 'KvorumClockJumps',
       severity: 'warning',
       holdsFor: '0s',
       expr: `increase(${select('kvorum_clock_jumps_total')}[1h]) > 0`,
-      meaning:
-        'a machine was suspended or its clock was set; leases were dropped, reads ask a quorum meanwhile',
-      summary: `The clock of ${theProcess} jumps`,
+      meaning: 'a host was suspended or its clock was adjusted; reads use a quorum until leases are renewed',
+      summary: `The clock of ${theProcess} jumped`,
       description:
-        'It dropped all its leases {{ $value | humanize }} times within an hour: the machine was suspended, or its clock was set.',
+        'The worker dropped its read leases {{ $value | humanize }} times in the last hour because the ' +
+        'host was suspended or its clock was adjusted.',
     },
   ],
 };

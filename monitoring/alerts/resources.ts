@@ -7,45 +7,48 @@ const size = select('kvorum_disk_size_bytes');
 
 export const resourceAlerts: AlertGroup = {
   name: 'kvorum-resources',
-  about: 'will it last',
+  about: 'Resources',
   alerts: [
     {
       name: 'KvorumDiskFull',
       severity: 'critical',
       holdsFor: '30s',
       expr: `${select('kvorum_disk_full')} == 1`,
-      meaning: 'a worker refuses new values for want of room',
+      meaning: 'a worker rejects new values because its disk is full',
       summary: `The disk of ${theProcess} is full`,
       description:
-        'It refuses new values (507), takes deletions, serves reads, and hands its primaries over.',
+        'The worker rejects new values with status 507 and hands over its primaries. Reads and deletions ' +
+        'still succeed.',
     },
     {
       name: 'KvorumDiskNearlyFull',
       severity: 'warning',
       holdsFor: '5m',
       expr: `${free} / ${size} < 0.15`,
-      meaning: 'a disk has less than 15 % left',
+      meaning: 'a disk has less than 15% free space',
       summary: `The disk of ${theProcess} is nearly full`,
       description:
-        '{{ $value | humanizePercentage }} of it is left. When nothing is left, new values are refused.',
+        '{{ $value | humanizePercentage }} of the disk is free. New values are rejected when it is full.',
     },
     {
-      name: 'KvorumDiskFillsSoon',
+      name: 'KvorumDiskFillingUp',
       severity: 'warning',
       holdsFor: '1h',
       expr: `predict_linear(${free}[6h], 4 * 86400) < 0 and ${free} / ${size} < 0.5`,
-      meaning: 'a disk that is half full will be full within four days, as it grew for six hours',
-      summary: `The disk of ${theProcess} will be full within days`,
-      description: 'If it goes on growing as during the last 6 hours, it will be full within 4 days.',
+      meaning: 'a disk is more than half full and is predicted to be full within four days',
+      summary: `The disk of ${theProcess} is filling up`,
+      description: 'At the growth rate of the last 6 hours, the disk will be full within 4 days.',
     },
     {
-      name: 'KvorumCertificateEnds',
+      name: 'KvorumCertificateExpiringSoon',
       severity: 'warning',
       holdsFor: '1h',
-      expr: `0 < ${select('kvorum_certificate_end_timestamp_seconds')} < time() + 30 * 86400`,
-      meaning: 'the certificate that clients see ends within 30 days, and nobody has renewed it',
-      summary: `The certificate of ${theProcess} ends soon`,
-      description: 'It should have been renewed by now. Once it has ended, no client connects by TLS.',
+      expr: `0 < ${select('kvorum_certificate_expiration_timestamp_seconds')} < time() + 30 * 86400`,
+      meaning: 'the serving certificate expires within 30 days',
+      summary: `The certificate of ${theProcess} expires soon`,
+      description:
+        'The certificate expires within 30 days and has not been renewed. TLS clients cannot connect ' +
+        'after it expires.',
     },
     {
       name: 'KvorumConfigurationRejected',
@@ -54,17 +57,18 @@ export const resourceAlerts: AlertGroup = {
       expr: `${select('kvorum_configuration_rejected')} == 1`,
       meaning: 'a worker rejects its access policy or its TLS certificate',
       summary: `${theProcess} rejects its {{ $labels.kind }}`,
-      description: 'The intended configuration is not in effect. The log of the worker gives the reason.',
+      description: 'The intended configuration is not in effect. See the worker log for the reason.',
     },
     {
-      name: 'KvorumFileDescriptors',
+      name: 'KvorumFileDescriptorsNearLimit',
       severity: 'warning',
       holdsFor: '10m',
       expr: `${select('process_open_fds')} / ${select('process_max_fds')} > 0.8`,
-      meaning: 'a process may soon accept no more connections',
-      summary: `${theProcess} runs out of file descriptors`,
+      meaning: 'a process uses more than 80% of its file descriptors',
+      summary: `${theProcess} is running out of file descriptors`,
       description:
-        '{{ $value | humanizePercentage }} of those it may have are open. Each connection takes one.',
+        '{{ $value | humanizePercentage }} of the file descriptor limit is in use. Each connection uses ' +
+        'one.',
     },
   ],
 };

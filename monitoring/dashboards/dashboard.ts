@@ -64,7 +64,7 @@ export function dashboard({
         type: 'dashboards',
         title: 'Kvorum',
         icon: 'external link',
-        tooltip: 'Dashboards of Kvorum',
+        tooltip: 'Kvorum dashboards',
         tags: ['kvorum'],
         asDropdown: false,
         includeVars: true,

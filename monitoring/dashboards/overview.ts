@@ -18,29 +18,29 @@ import {
 const partitions = (state: string) => `max(${select('kvorum_cluster_partitions', `state="${state}"`)})`;
 const lackingCopies =
   `max(${select('kvorum_cluster_partitions', 'state="under_replicated"')} or ` +
-  `${select('kvorum_cluster_partitions_few_copies')})`;
+  `${select('kvorum_cluster_partitions_low_replication_factor')})`;
 const requests = (matchers: string) => `sum(rate(${select('kvorum_requests_total', matchers)}[${window}]))`;
 
 const answers: Row = {
-  title: 'Is it up? Is data safe? Is it fast?',
+  title: 'Summary',
   panels: [
     stat({
-      title: 'Up: partitions without quorum',
-      description: 'Above 0: their keys are neither read nor written.',
+      title: 'Availability: partitions without quorum',
+      description: 'Keys in these partitions cannot be read or written.',
       queries: [{ expr: partitions('without_quorum') }],
       unit: 'none',
       steps: [fine, { value: 1, color: 'red' }],
     }),
     stat({
-      title: 'Up: workers not ready',
-      description: 'Starting, suspected, lost, leaving or draining. One is survived without notice.',
+      title: 'Availability: workers not ready',
+      description: 'Workers that are starting, suspected, unreachable, leaving or draining.',
       queries: [{ expr: `sum(max by (state) (${select('kvorum_cluster_workers', 'state!="ready"')}))` }],
       unit: 'none',
       steps: [fine, { value: 1, color: 'orange' }, { value: 2, color: 'red' }],
     }),
     stat({
-      title: 'Up: a controller leads',
-      description: 'No: keys are served, but the next failure would not be repaired.',
+      title: 'Availability: active controller',
+      description: 'Without an active controller, requests are served but failover is unavailable.',
       queries: [{ expr: `max(${select('kvorum_controller_leader')})` }],
       unit: 'none',
       steps: [
@@ -50,22 +50,24 @@ const answers: Row = {
       words: { 0: 'no', 1: 'yes' },
     }),
     stat({
-      title: 'Safe: partitions lacking a copy',
-      description: 'They are served, but have fewer level replicas than asked for, or fewer than three.',
+      title: 'Durability: under-replicated partitions',
+      description: 'Available partitions with fewer in-sync replicas than configured, or fewer than three.',
       queries: [{ expr: lackingCopies }],
       unit: 'none',
       steps: [fine, { value: 1, color: 'orange' }],
     }),
     stat({
-      title: 'Fast: slowest write in a hundred',
-      description: 'From its acceptance to being durable on a quorum.',
-      queries: [{ expr: quantileOf(select, 0.99, 'kvorum_quorum_write_seconds', { labels: '', window }) }],
+      title: 'Performance: p99 write latency',
+      description: 'Time from the acceptance of a write until it is durable on a quorum.',
+      queries: [
+        { expr: quantileOf(select, 0.99, 'kvorum_quorum_write_duration_seconds', { labels: '', window }) },
+      ],
       unit: 's',
       steps: [fine, { value: 0.1, color: 'orange' }, { value: 0.5, color: 'red' }],
     }),
     stat({
-      title: 'Fast: requests that fail',
-      description: 'Share of the requests that are answered by 5xx.',
+      title: 'Performance: error rate',
+      description: 'Share of requests that fail with a 5xx status.',
       queries: [{ expr: `${requests('code=~"5.."')} / ${requests('')}` }],
       unit: 'percentunit',
       steps: [fine, { value: 0.001, color: 'orange' }, { value: 0.01, color: 'red' }],
@@ -78,29 +80,33 @@ const latency: Row = {
   panels: [
     quorumHeatMap(),
     lines({
-      title: 'Quorum latency, quantiles',
-      description: 'The same as shares: p99 is what one write in a hundred exceeds.',
-      queries: quantiles('kvorum_quorum_write_seconds'),
+      title: 'Quorum latency quantiles',
+      description: 'Time from the acceptance of a write until it is durable on a quorum.',
+      queries: quantiles('kvorum_quorum_write_duration_seconds'),
       unit: 's',
     }),
     lines({
-      title: 'What a write waits for, p99',
+      title: 'Write latency by phase (p99)',
       description:
-        'queue: before it is handed out; local_fsync and first_backup run side by side, and the slower of the two makes the quorum; reply: until it is answered.',
+        'queue: before submission. local_fsync and first_follower run concurrently, and the slower one ' +
+        'determines the commit. reply: from commit to response.',
       queries: [
         {
-          expr: quantileOf(select, 0.99, 'kvorum_quorum_write_phase_seconds', { labels: 'phase', window }),
+          expr: quantileOf(select, 0.99, 'kvorum_quorum_write_phase_duration_seconds', {
+            labels: 'phase',
+            window,
+          }),
           legend: '{{phase}}',
         },
       ],
       unit: 's',
     }),
     lines({
-      title: 'What clients wait for, p99',
-      description: 'With routing, forwarding and retries within the cluster.',
+      title: 'Request latency (p99)',
+      description: 'Successful requests, including routing, forwarding and retries within the cluster.',
       queries: [
         {
-          expr: quantileOf(select, 0.99, 'kvorum_request_seconds', {
+          expr: quantileOf(select, 0.99, 'kvorum_request_duration_seconds', {
             labels: 'method',
             window,
             matchers: 'class="2xx"',
@@ -111,15 +117,16 @@ const latency: Row = {
       unit: 's',
     }),
     lines({
-      title: 'Requests per second',
-      description: 'By method and status code.',
+      title: 'Request rate',
+      description: 'Requests per second, by method and status code.',
       queries: [{ expr: perSecond('kvorum_requests_total', 'method, code'), legend: '{{method}} {{code}}' }],
       unit: 'ops',
       stacked: true,
     }),
     lines({
-      title: 'Requests without a quorum, per second',
-      description: 'By reason. outcome_unknown: a write may or may not have been applied.',
+      title: 'Quorum failure rate',
+      description:
+        'Failures per second, by reason. outcome_unknown: a write may or may not have been applied.',
       queries: [{ expr: perSecond('kvorum_quorum_failures_total', 'reason'), legend: '{{reason}}' }],
       unit: 'ops',
     }),
@@ -131,7 +138,7 @@ const replication: Row = {
   panels: [
     lines({
       title: 'Partitions by state',
-      description: 'All of them should be fully replicated.',
+      description: 'In a healthy cluster, all partitions are fully replicated.',
       queries: [{ expr: `max by (state) (${select('kvorum_cluster_partitions')})`, legend: '{{state}}' }],
       unit: 'none',
       stacked: true,
@@ -139,21 +146,22 @@ const replication: Row = {
     lines({
       title: 'Workers by state',
       description:
-        'suspected: silent and being probed; lost: counts as dead; leaving and draining: on request.',
+        'suspected: missed heartbeats; unreachable: declared dead; leaving: about to restart; draining: ' +
+        'being removed.',
       queries: [{ expr: `max by (state) (${select('kvorum_cluster_workers')})`, legend: '{{state}}' }],
       unit: 'none',
       stacked: true,
     }),
     lines({
-      title: 'Lag of the slowest replica',
-      description:
-        'For how long the slowest replica of any partition has been behind, by the primary that writes to it.',
+      title: 'Replication lag',
+      description: 'Time for which the slowest replica of any partition has been behind, by primary.',
       queries: [{ expr: select('kvorum_slowest_replica_lag_seconds'), legend: '{{instance}}' }],
       unit: 's',
     }),
     lines({
-      title: 'Time since the last heartbeat',
-      description: 'Above 1.5 s a worker is probed, and then failed over.',
+      title: 'Heartbeat age',
+      description:
+        'By default, the controller probes a worker after 1.5 s, and fails over if it does not respond.',
       queries: [
         {
           expr: `max by (worker) (${select('kvorum_cluster_worker_heartbeat_age_seconds')})`,
@@ -163,28 +171,31 @@ const replication: Row = {
       unit: 's',
     }),
     lines({
-      title: 'Replicas to be made or moved',
-      description: 'missing: their worker or its disk is gone; misplaced: for balance, zones or a drain.',
+      title: 'Replicas to rebuild or move',
+      description:
+        'missing: the worker or its data is gone; misplaced: must move for balancing, zone placement or ' +
+        'a drain.',
       queries: [
         { expr: `max(${select('kvorum_cluster_replicas_missing')})`, legend: 'missing' },
         { expr: `max(${select('kvorum_cluster_replicas_misplaced')})`, legend: 'misplaced' },
-        { expr: `max(${select('kvorum_cluster_replicas_joining')})`, legend: 'being filled' },
+        { expr: `max(${select('kvorum_cluster_replicas_joining')})`, legend: 'rebuilding' },
       ],
       unit: 'none',
     }),
     lines({
-      title: 'Time until all is in its place',
-      description: 'Estimated from the pace of the last minutes; 0: nothing to do.',
-      queries: [{ expr: `max(${select('kvorum_cluster_repair_seconds_left')})`, legend: 'left' }],
+      title: 'Estimated repair time',
+      description: 'Time until no replica is missing or misplaced, based on recent progress.',
+      queries: [{ expr: `max(${select('kvorum_cluster_repair_remaining_seconds')})`, legend: 'remaining' }],
       unit: 's',
     }),
     lines({
-      title: 'Bytes received to fill replicas, per second',
-      description: 'Full copies and the log after them; throttled, so that clients keep their share.',
+      title: 'Replica rebuild throughput',
+      description:
+        'Snapshot and log bytes received per second. Transfers are throttled to protect client traffic.',
       queries: [
         {
-          expr: perSecond('kvorum_copy_bytes_total', 'instance', 'direction="received"'),
-          legend: 'copy {{instance}}',
+          expr: perSecond('kvorum_snapshot_transfer_bytes_total', 'instance', 'direction="received"'),
+          legend: 'snapshot {{instance}}',
         },
         {
           expr: perSecond('kvorum_catch_up_bytes_total', 'instance', 'direction="received"'),
@@ -195,7 +206,7 @@ const replication: Row = {
     }),
     lines({
       title: 'Primaries by worker',
-      description: 'Far apart for long: the balance is off.',
+      description: 'A persistent difference between workers indicates an imbalance.',
       queries: [{ expr: select('kvorum_primaries'), legend: '{{instance}}' }],
       unit: 'none',
     }),
@@ -206,8 +217,8 @@ const control: Row = {
   title: 'Controller',
   panels: [
     lines({
-      title: 'Failovers: partitions per minute',
-      description: 'Partitions that were given another primary because theirs was gone.',
+      title: 'Reconfigurations per minute',
+      description: 'Partition reconfigurations, including failovers, by kind and result.',
       queries: [
         {
           expr: `60 * ${perSecond('kvorum_controller_reconfigurations_total', 'kind, result')}`,
@@ -217,40 +228,42 @@ const control: Row = {
       unit: 'none',
     }),
     lines({
-      title: 'Duration of failovers',
-      description: 'From the last sign of life of a primary to the ring naming another.',
-      queries: quantiles('kvorum_controller_failover_seconds').slice(0, 3),
+      title: 'Failover duration',
+      description: 'Time from the last contact with a failed primary until the ring names its successor.',
+      queries: quantiles('kvorum_controller_failover_duration_seconds').slice(0, 3),
       unit: 's',
     }),
     lines({
-      title: 'Ring document: time to change it, p99',
-      description: 'A failover needs two changes of it.',
+      title: 'Ring write latency (p99)',
+      description: 'A failover requires two ring writes.',
       queries: [
         {
-          expr: quantileOf(select, 0.99, 'kvorum_controller_ring_write_seconds', { labels: '', window }),
+          expr: quantileOf(select, 0.99, 'kvorum_controller_ring_write_duration_seconds', {
+            labels: '',
+            window,
+          }),
           legend: 'p99',
         },
       ],
       unit: 's',
     }),
     lines({
-      title: 'Errors per second',
-      description:
-        'Of changes of the ring document, passes over Kubernetes’ objects, and requests to its API server.',
+      title: 'Controller error rate',
+      description: 'Unsuccessful ring writes, reconciliations and Kubernetes API requests per second.',
       queries: [
         {
-          expr: perSecond('kvorum_controller_ring_writes_total', 'result', 'result!="swapped"'),
+          expr: perSecond('kvorum_controller_ring_writes_total', 'result', 'result!="success"'),
           legend: 'ring: {{result}}',
         },
         {
-          expr: perSecond('kvorum_controller_reconciles_total', 'result', 'result!="done"'),
-          legend: 'pass: {{result}}',
+          expr: perSecond('kvorum_controller_reconciles_total', 'result', 'result!="success"'),
+          legend: 'reconcile: {{result}}',
         },
         {
           expr: perSecond(
             'kvorum_controller_api_requests_total',
             'result',
-            'result=~"refused|failed|unanswered"',
+            'result=~"rejected|failed|no_response"',
           ),
           legend: 'API: {{result}}',
         },
@@ -264,39 +277,42 @@ const backups: Row = {
   title: 'Backups',
   panels: [
     stat({
-      title: 'The newest good backup',
-      description: 'The instant that it shows: what was written since is in none.',
-      queries: [{ expr: `max(${select('kvorum_backup_last_good_timestamp_seconds')}) * 1000` }],
+      title: 'Latest successful backup',
+      description: 'Recovery point of the latest successful backup.',
+      queries: [{ expr: `max(${select('kvorum_backup_last_success_timestamp_seconds')}) * 1000` }],
       unit: 'dateTimeFromNow',
       steps: [fine],
-      words: { 0: 'none yet' },
+      words: { 0: 'none' },
     }),
     stat({
-      title: 'Late by the schedule',
-      description: 'For how long there should have been another good one.',
-      queries: [{ expr: `max(${select('kvorum_backup_late_seconds')})` }],
+      title: 'Backup overdue by',
+      description: 'Time by which the next successful backup is overdue.',
+      queries: [{ expr: `max(${select('kvorum_backup_overdue_seconds')})` }],
       unit: 's',
       steps: [fine, { value: 1, color: 'red' }],
     }),
     stat({
-      title: 'The last one',
-      description: 'The controller’s log and its list of backups say why one has failed.',
+      title: 'Last backup result',
+      description: 'The controller log and the list of backups report the reason for a failure.',
       queries: [{ expr: `max(${select('kvorum_backup_last_failed')})` }],
       unit: 'none',
       steps: [fine, { value: 1, color: 'red' }],
-      words: { 0: 'did not fail', 1: 'has failed' },
+      words: { 0: 'no failure', 1: 'failed' },
     }),
     stat({
-      title: 'The log is behind by',
-      description: 'What was written since would be lost with all disks. 0 if none is archived.',
-      queries: [{ expr: `max(${select('kvorum_backup_log_lag_seconds')})` }],
+      title: 'Log archive lag',
+      description:
+        'Age of the latest restore point. Later writes would be lost if all disks failed. 0 if log ' +
+        'archiving is disabled.',
+      queries: [{ expr: `max(${select('kvorum_log_archive_lag_seconds')})` }],
       unit: 's',
       steps: [fine, { value: 300, color: 'red' }],
     }),
     lines({
-      title: 'Size of the newest good backup',
-      description: 'Compressed. One that is suddenly smaller may miss what somebody has deleted.',
-      queries: [{ expr: `max(${select('kvorum_backup_last_good_bytes')})`, legend: 'size' }],
+      title: 'Backup size',
+      description:
+        'Compressed size of the latest successful backup. A sudden drop may indicate a mass deletion.',
+      queries: [{ expr: `max(${select('kvorum_backup_last_success_bytes')})`, legend: 'size' }],
       unit: 'bytes',
       width: 8,
       height: 4,
@@ -308,8 +324,8 @@ const resources: Row = {
   title: 'Resources',
   panels: [
     lines({
-      title: 'Disk left',
-      description: 'When nothing is left, new values are refused (507).',
+      title: 'Free disk space',
+      description: 'New values are rejected with status 507 when a disk is full.',
       queries: [
         {
           expr: `${select('kvorum_disk_free_bytes')} / ${select('kvorum_disk_size_bytes')}`,
@@ -320,31 +336,31 @@ const resources: Row = {
       max: 1,
     }),
     lines({
-      title: 'Commits to the disk, p99',
-      description: 'One fsync serves all writes that wait for it.',
+      title: 'Log commit latency (p99)',
+      description: 'Includes fsync. Concurrent writes share one commit.',
       queries: [
         {
-          expr: quantileOf(select, 0.99, 'kvorum_log_fsync_seconds', { labels: 'instance', window }),
+          expr: quantileOf(select, 0.99, 'kvorum_log_fsync_duration_seconds', { labels: 'instance', window }),
           legend: '{{instance}}',
         },
       ],
       unit: 's',
     }),
     lines({
-      title: 'Processor',
-      description: 'Cores in use, all threads of a process together.',
+      title: 'CPU usage',
+      description: 'CPU cores used by all threads of each process.',
       queries: [{ expr: perSecond('process_cpu_seconds_total', 'instance'), legend: '{{instance}}' }],
       unit: 'none',
     }),
     lines({
-      title: 'Memory',
+      title: 'Memory usage',
       description: 'Resident memory of each process.',
       queries: [{ expr: select('process_resident_memory_bytes'), legend: '{{instance}}' }],
       unit: 'bytes',
     }),
     lines({
-      title: 'Busy main thread',
-      description: 'Near 1: this process takes no more load.',
+      title: 'Event loop utilization',
+      description: 'Near 100%, the main thread of the process is saturated.',
       queries: [
         { expr: perSecond('kvorum_event_loop_active_seconds_total', 'instance'), legend: '{{instance}}' },
       ],
@@ -352,9 +368,10 @@ const resources: Row = {
       max: 1,
     }),
     lines({
-      title: 'Damage found',
-      description: 'Since the process started. Any: its disk or its memory is not to be trusted.',
-      queries: [{ expr: select('kvorum_scrub_damage_total'), legend: '{{instance}}' }],
+      title: 'Corruptions detected',
+      description:
+        'Count since the process started. Any corruption indicates a faulty disk or faulty memory.',
+      queries: [{ expr: select('kvorum_scrub_corruptions_total'), legend: '{{instance}}' }],
       unit: 'none',
     }),
   ],
@@ -363,7 +380,7 @@ const resources: Row = {
 export const overview = dashboard({
   uid: 'kvorum',
   title: 'Kvorum',
-  description: 'A Kvorum cluster as a whole.',
+  description: 'Overview of a Kvorum cluster.',
   variables: clusterVariables,
   annotations: failoverAnnotations,
   rows: [answers, latency, replication, backups, control, resources],

@@ -19,18 +19,18 @@ export const clusterVariables: readonly Variable[] = [
   },
 ];
 
-const reconfigured = select('kvorum_controller_reconfigurations_total', 'kind="failover",result="done"');
-const lost = select('kvorum_controller_workers_lost_total');
+const reconfigured = select('kvorum_controller_reconfigurations_total', 'kind="failover",result="success"');
+const lost = select('kvorum_controller_workers_declared_dead_total');
 
 export const failoverAnnotations: readonly Annotation[] = [
   {
     name: 'Failovers',
     color: 'red',
     expr: `round(sum by (${clusterLabels}) (increase(${reconfigured}[${window}]))) > 0`,
-    title: 'Failover of partitions of {{cluster}}',
+    title: 'Failover in {{cluster}}',
   },
   {
-    name: 'Workers lost',
+    name: 'Workers declared dead',
     color: 'orange',
     expr: `round(sum by (${clusterLabels}) (increase(${lost}[${window}]))) > 0`,
     title: 'A worker of {{cluster}} was declared dead',
@@ -54,10 +54,11 @@ export function quorumHeatMap(matchers = ''): Panel {
   return heatMap({
     title: 'Quorum latency',
     description:
-      'How long writes took from their acceptance to being durable on a quorum. Two bands: some writes wait for something that others do not.',
+      'Distribution of the time from the acceptance of a write until it is durable on a quorum. ' +
+      'Separate bands indicate that some writes take a slower path.',
     queries: [
       {
-        expr: `sum by (le) (increase(${select('kvorum_quorum_write_seconds_bucket', matchers)}[${window}]))`,
+        expr: `sum by (le) (increase(${select('kvorum_quorum_write_duration_seconds_bucket', matchers)}[${window}]))`,
         legend: '{{le}}',
         format: 'heatmap',
       },

@@ -18,32 +18,35 @@ const own = 'instance="$worker"';
 const about = 'worker="$worker"';
 
 const answers: Row = {
-  title: 'Is it up? Is data safe? Is it fast?',
+  title: 'Summary',
   panels: [
     stat({
-      title: 'Up: last heartbeat',
-      description: 'Since when the controller has heard nothing of it. Above 1.5 s it is probed.',
+      title: 'Availability: heartbeat age',
+      description: 'Time since the last heartbeat. By default, the controller probes the worker after 1.5 s.',
       queries: [{ expr: `max(${select('kvorum_cluster_worker_heartbeat_age_seconds', about)})` }],
       unit: 's',
       steps: [fine, { value: 1.5, color: 'orange' }, { value: 5, color: 'red' }],
     }),
     stat({
-      title: 'Up: primaries',
-      description: 'Partitions that it serves. 0 after a restart, until some are moved back to it.',
+      title: 'Availability: primaries',
+      description:
+        'Partitions for which this worker is the primary. After a restart, this is 0 until rebalancing.',
       queries: [{ expr: select('kvorum_primaries', own) }],
       unit: 'none',
       steps: [{ value: null, color: 'blue' }],
     }),
     stat({
-      title: 'Safe: lag of the slowest replica',
-      description: 'Of what this worker writes as primary: for how long a voter has been behind.',
+      title: 'Durability: replication lag',
+      description:
+        'Time for which the slowest voter has been behind, in partitions of which this worker is the ' +
+        'primary.',
       queries: [{ expr: select('kvorum_slowest_replica_lag_seconds', own) }],
       unit: 's',
       steps: [fine, { value: 5, color: 'orange' }, { value: 30, color: 'red' }],
     }),
     stat({
-      title: 'Safe: disk left',
-      description: 'When nothing is left it refuses writes and hands its primaries over.',
+      title: 'Durability: free disk space',
+      description: 'When the disk is full, the worker rejects new values and hands over its primaries.',
       queries: [
         { expr: `${select('kvorum_disk_free_bytes', own)} / ${select('kvorum_disk_size_bytes', own)}` },
       ],
@@ -55,17 +58,23 @@ const answers: Row = {
       ],
     }),
     stat({
-      title: 'Fast: slowest commit in a hundred',
-      description: 'One commit of its log to the disk, the fsync included.',
+      title: 'Performance: p99 log commit latency',
+      description: 'Duration of a log commit, including fsync.',
       queries: [
-        { expr: quantileOf(select, 0.99, 'kvorum_log_fsync_seconds', { labels: '', window, matchers: own }) },
+        {
+          expr: quantileOf(select, 0.99, 'kvorum_log_fsync_duration_seconds', {
+            labels: '',
+            window,
+            matchers: own,
+          }),
+        },
       ],
       unit: 's',
       steps: [fine, { value: 0.02, color: 'orange' }, { value: 0.1, color: 'red' }],
     }),
     stat({
-      title: 'Fast: busy main thread',
-      description: 'Near 1: it takes no more load.',
+      title: 'Performance: event loop utilization',
+      description: 'Near 100%, the main thread is saturated.',
       queries: [{ expr: `sum(rate(${select('kvorum_event_loop_active_seconds_total', own)}[${window}]))` }],
       unit: 'percentunit',
       steps: [fine, { value: 0.7, color: 'orange' }, { value: 0.95, color: 'red' }],
@@ -78,18 +87,20 @@ const requests: Row = {
   panels: [
     quorumHeatMap(own),
     lines({
-      title: 'Quorum latency of its primaries, quantiles',
-      description: 'p99 is what one write in a hundred exceeds.',
-      queries: quantiles('kvorum_quorum_write_seconds', own),
+      title: 'Quorum latency quantiles',
+      description:
+        'Time until a write is durable on a quorum, in partitions of which this worker is the primary.',
+      queries: quantiles('kvorum_quorum_write_duration_seconds', own),
       unit: 's',
     }),
     lines({
-      title: 'What a write waits for, p99',
+      title: 'Write latency by phase (p99)',
       description:
-        'local_fsync above first_backup: the disk here is the slow one; below: the network or the others.',
+        'If local_fsync exceeds first_follower, the local disk is the bottleneck; otherwise the network ' +
+        'or the followers are.',
       queries: [
         {
-          expr: quantileOf(select, 0.99, 'kvorum_quorum_write_phase_seconds', {
+          expr: quantileOf(select, 0.99, 'kvorum_quorum_write_phase_duration_seconds', {
             labels: 'phase',
             window,
             matchers: own,
@@ -100,27 +111,28 @@ const requests: Row = {
       unit: 's',
     }),
     lines({
-      title: 'Requests per second',
-      description: 'Of clients that spoke to this worker.',
+      title: 'Request rate',
+      description: 'Client requests per second received by this worker.',
       queries: [
         { expr: perSecond('kvorum_requests_total', 'method, code', own), legend: '{{method}} {{code}}' },
-        { expr: perSecond('kvorum_forwards_total', 'instance', own), legend: 'passed on' },
+        { expr: perSecond('kvorum_forwards_total', 'instance', own), legend: 'forwarded' },
       ],
       unit: 'ops',
     }),
     lines({
-      title: 'Reads per second',
+      title: 'Read rate by path',
       description:
-        'lease: answered at once; round: after asking a quorum; replica: by any replica, as the client allowed.',
+        'lease: served under a read lease; quorum: confirmed by a quorum; replica: served by any ' +
+        'replica, as the client allowed.',
       queries: [{ expr: perSecond('kvorum_reads_total', 'path', own), legend: '{{path}}' }],
       unit: 'ops',
     }),
     lines({
-      title: 'In flight',
-      description: 'Rising while the rate of requests does not: something is stuck.',
+      title: 'Requests in flight',
+      description: 'Growth at a constant request rate indicates stalled requests.',
       queries: [
         { expr: select('kvorum_requests_in_flight', own), legend: 'requests' },
-        { expr: select('kvorum_uncommitted_entries', own), legend: 'writes without a quorum yet' },
+        { expr: select('kvorum_uncommitted_entries', own), legend: 'uncommitted writes' },
         { expr: select('kvorum_connections', own), legend: 'connections' },
       ],
       unit: 'none',
@@ -133,18 +145,19 @@ const replication: Row = {
   panels: [
     lines({
       title: 'Partitions',
-      description:
-        'That it serves as primary, that it may read without asking, and of which it holds a replica.',
+      description: 'Partitions for which this worker is the primary, has a read lease, or stores a replica.',
       queries: [
-        { expr: select('kvorum_primaries', own), legend: 'primary' },
-        { expr: select('kvorum_leases_held', own), legend: 'with a lease' },
+        { expr: select('kvorum_primaries', own), legend: 'primaries' },
+        { expr: select('kvorum_read_leases', own), legend: 'read leases' },
         { expr: select('kvorum_replicas', own), legend: 'replicas' },
       ],
       unit: 'none',
     }),
     lines({
-      title: 'Fences and epochs per second',
-      description: 'Each failover and each move fences and starts an epoch. Without either of them: trouble.',
+      title: 'Fence and epoch rate',
+      description:
+        'Every failover and handover involves a fence and a new epoch. Activity at other times indicates ' +
+        'a problem.',
       queries: [
         { expr: perSecond('kvorum_fences_total', 'result', own), legend: 'fence {{result}}' },
         { expr: perSecond('kvorum_epochs_started_total', 'instance', own), legend: 'epoch started' },
@@ -153,33 +166,36 @@ const replication: Row = {
       unit: 'ops',
     }),
     lines({
-      title: 'Streams to others',
+      title: 'Peer connections',
       description:
-        '1: there is one. 0 for longer than moments: one of the two is down, or the network keeps them apart.',
+        '1 if connected. A persistent 0 means that the peer is down or the network is partitioned.',
       queries: [{ expr: select('kvorum_peer_connected', own), legend: '{{peer}}' }],
       unit: 'none',
     }),
     lines({
-      title: 'Waiting to be sent',
+      title: 'Peer send queue',
       description: 'Near the limit (32 MiB by default), the peer is too slow and will be disconnected.',
       queries: [{ expr: select('kvorum_peer_queue_bytes', own), legend: '{{peer}}' }],
       unit: 'bytes',
     }),
     lines({
-      title: 'Copies and catching up, per second',
-      description: 'Bytes that fill replicas, here and elsewhere.',
+      title: 'Snapshot and catch-up throughput',
+      description: 'Bytes per second sent and received to rebuild or catch up replicas.',
       queries: [
-        { expr: perSecond('kvorum_copy_bytes_total', 'direction', own), legend: 'copy {{direction}}' },
+        {
+          expr: perSecond('kvorum_snapshot_transfer_bytes_total', 'direction', own),
+          legend: 'snapshot {{direction}}',
+        },
         { expr: perSecond('kvorum_catch_up_bytes_total', 'direction', own), legend: 'log {{direction}}' },
       ],
       unit: 'Bps',
     }),
     lines({
       title: 'Ring version',
-      description: 'Known here, and the newest. Apart for longer than moments: this worker is cut off.',
+      description: 'A worker that stays behind the latest version is disconnected from the cluster.',
       queries: [
-        { expr: select('kvorum_ring_version', own), legend: 'here' },
-        { expr: `max(${select('kvorum_cluster_ring_version')})`, legend: 'newest' },
+        { expr: select('kvorum_ring_version', own), legend: 'this worker' },
+        { expr: `max(${select('kvorum_cluster_ring_version')})`, legend: 'latest' },
       ],
       unit: 'none',
     }),
@@ -190,11 +206,11 @@ const storage: Row = {
   title: 'Storage',
   panels: [
     heatMap({
-      title: 'Commits to the disk',
-      description: 'How long each commit of the log took, its fsync included.',
+      title: 'Log commit latency',
+      description: 'Distribution of log commit durations, including fsync.',
       queries: [
         {
-          expr: `sum by (le) (increase(${select('kvorum_log_fsync_seconds_bucket', own)}[${window}]))`,
+          expr: `sum by (le) (increase(${select('kvorum_log_fsync_duration_seconds_bucket', own)}[${window}]))`,
           legend: '{{le}}',
           format: 'heatmap',
         },
@@ -202,34 +218,35 @@ const storage: Row = {
       unit: 's',
     }),
     lines({
-      title: 'Entries in a commit',
-      description: 'Growing batches are how throughput rises while the disk stays as it is.',
+      title: 'Entries per commit',
+      description: 'Batches grow with load, which increases throughput without additional fsyncs.',
       queries: quantiles('kvorum_log_commit_entries', own).slice(0, 3),
       unit: 'none',
     }),
     lines({
-      title: 'Table behind the log',
-      description: 'Committed entries that are not applied yet. At 120,000 writes are refused.',
+      title: 'Apply lag',
+      description:
+        'Committed entries that have not been applied to the table. Writes are rejected at 120,000.',
       queries: [{ expr: select('kvorum_apply_lag_entries', own), legend: 'entries' }],
       unit: 'none',
     }),
     lines({
-      title: 'Files',
-      description: 'A write-ahead file (wal) beyond 128 MiB: checkpoints do not keep up.',
+      title: 'File sizes',
+      description: 'A WAL above 128 MiB indicates that checkpoints are falling behind.',
       queries: [{ expr: select('kvorum_store_file_bytes', own), legend: '{{file}}' }],
       unit: 'bytes',
       stacked: true,
     }),
     lines({
-      title: 'Scrub: rows per second',
-      description: 'Rows whose checksums were proved.',
+      title: 'Scrub rate',
+      description: 'Rows per second whose checksums were verified.',
       queries: [{ expr: perSecond('kvorum_scrub_rows_total', 'instance', own), legend: 'rows' }],
       unit: 'ops',
     }),
     lines({
-      title: 'Damage found',
-      description: 'Any: the disk or the memory of this machine is not to be trusted.',
-      queries: [{ expr: select('kvorum_scrub_damage_total', own), legend: 'since it started' }],
+      title: 'Corruptions detected',
+      description: 'Any corruption indicates a faulty disk or faulty memory.',
+      queries: [{ expr: select('kvorum_scrub_corruptions_total', own), legend: 'since process start' }],
       unit: 'none',
     }),
   ],
@@ -239,14 +256,14 @@ const processRow: Row = {
   title: 'Process',
   panels: [
     lines({
-      title: 'Processor',
-      description: 'Cores in use, all threads together.',
+      title: 'CPU usage',
+      description: 'CPU cores used by all threads of the process.',
       queries: [{ expr: perSecond('process_cpu_seconds_total', 'instance', own), legend: 'cores' }],
       unit: 'none',
     }),
     lines({
-      title: 'Memory',
-      description: 'Resident, and the part of it that JavaScript uses.',
+      title: 'Memory usage',
+      description: 'Resident memory and the JavaScript heap in use.',
       queries: [
         { expr: select('process_resident_memory_bytes', own), legend: 'resident' },
         { expr: select('nodejs_heap_size_used_bytes', own), legend: 'heap' },
@@ -254,8 +271,8 @@ const processRow: Row = {
       unit: 'bytes',
     }),
     lines({
-      title: 'Late timers, p99',
-      description: 'Above 50 ms the process stands still at times; above 1.5 s others take it for dead.',
+      title: 'Event loop delay (p99)',
+      description: 'Values above 50 ms indicate process pauses. A pause of 1.5 s can trigger a failover.',
       queries: [
         {
           expr: quantileOf(select, 0.99, 'kvorum_event_loop_delay_seconds', {
@@ -269,8 +286,8 @@ const processRow: Row = {
       unit: 's',
     }),
     lines({
-      title: 'Warnings and errors in its log, per second',
-      description: 'Errors are worth a look each.',
+      title: 'Warning and error log rate',
+      description: 'Log messages per second at the levels warn and error.',
       queries: [
         {
           expr: perSecond('kvorum_messages_logged_total', 'level', `${own},level=~"warn|error"`),
@@ -284,8 +301,8 @@ const processRow: Row = {
 
 export const workerDashboard = dashboard({
   uid: 'kvorum-worker',
-  title: 'Kvorum: a worker',
-  description: 'One worker of a Kvorum cluster.',
+  title: 'Kvorum worker',
+  description: 'Details of one worker in a Kvorum cluster.',
   variables: [
     ...clusterVariables,
     {

@@ -105,18 +105,18 @@ export function createApi(options: ApiOptions): Api {
       latency.failed(clock.wall());
       failures.tell(request);
     },
-    crowded: (what) => {
-      crowdedOut.add({ what });
+    crowded: (action) => {
+      crowdedOut.add({ action });
       if (clock.now() - crowdedToldAt < crowdedToldMs) return;
       crowdedToldAt = clock.now();
-      logger.warn('clients have too many connections', { what, most: bounds.connectionsMax });
+      logger.warn('clients have too many connections', { action, most: bounds.connectionsMax });
     },
   });
   metrics.gauge(requestMetrics.connections, () => http.connectionCount);
   metrics.gauge(requestMetrics.certificateEnd, () => tls.certificateEndsAt / 1_000);
   metrics.total(requestMetrics.plain, () => [
-    [{ answer: 'served' }, tls.plain.served],
-    [{ answer: 'refused' }, tls.plain.refused],
+    [{ result: 'served' }, tls.plain.served],
+    [{ result: 'rejected' }, tls.plain.refused],
   ]);
   return {
     server: http.server,

@@ -36,8 +36,8 @@ export function exposeWorker(metrics: Metrics, shown: ShownWorker): void {
   metrics.gauge(storageMetrics.putAside, () => {
     const { bytes, keptBytes } = worker.putAside;
     return [
-      [{ kind: 'disowned' }, bytes - keptBytes],
-      [{ kind: 'kept' }, keptBytes],
+      [{ kind: 'reclaimable' }, bytes - keptBytes],
+      [{ kind: 'retained' }, keptBytes],
     ];
   });
   metrics.gauge(accessMetrics.configurationRejected, () =>
@@ -54,22 +54,22 @@ function exposeMeasured(metrics: Metrics, { measured }: Worker): void {
   metrics.histogram(replicationMetrics.phases, () => [
     [{ phase: 'queue' }, measured.queue],
     [{ phase: 'local_fsync' }, measured.localFsync],
-    [{ phase: 'first_backup' }, measured.firstBackup],
+    [{ phase: 'first_follower' }, measured.firstBackup],
     [{ phase: 'reply' }, measured.reply],
   ]);
   metrics.total(replicationMetrics.reads, () => [
     [{ path: 'lease' }, measured.readsByLease],
-    [{ path: 'round' }, measured.readsByRound],
+    [{ path: 'quorum' }, measured.readsByRound],
     [{ path: 'replica' }, measured.readsByReplica],
   ]);
   metrics.total(replicationMetrics.clockJumps, () => measured.clockJumps);
   metrics.total(replicationMetrics.fences, () => [
     [{ result: 'promised' }, measured.fencesPromised],
-    [{ result: 'refused' }, measured.fencesRefused],
+    [{ result: 'rejected' }, measured.fencesRefused],
   ]);
   metrics.total(replicationMetrics.notFollowed, () => [
-    [{ reason: 'stranger' }, measured.strangersIgnored],
-    [{ reason: 'impossible_epoch' }, measured.impossibleEpochs],
+    [{ reason: 'non_member' }, measured.strangersIgnored],
+    [{ reason: 'epoch_out_of_range' }, measured.impossibleEpochs],
   ]);
   metrics.total(replicationMetrics.epochsStarted, () => measured.epochsStarted);
   metrics.total(replicationMetrics.epochsServed, () => measured.epochsServed);
@@ -84,8 +84,8 @@ function exposeMeasured(metrics: Metrics, { measured }: Worker): void {
     [{ direction: 'received' }, measured.copyBytesReceived],
   ]);
   metrics.total(replicationMetrics.copies, () => [
-    [{ result: 'taken_over' }, measured.copiesTakenOver],
-    [{ result: 'given_up' }, measured.copiesGivenUp],
+    [{ result: 'installed' }, measured.copiesTakenOver],
+    [{ result: 'aborted' }, measured.copiesGivenUp],
   ]);
 }
 

@@ -15,87 +15,87 @@ export const failureReasons = [
   'disk_full',
   'outcome_unknown',
 ] as const;
-export const writePhases = ['queue', 'local_fsync', 'first_backup', 'reply'] as const;
+export const writePhases = ['queue', 'local_fsync', 'first_follower', 'reply'] as const;
 const directions = ['sent', 'received'] as const;
 
 /** Metrics of client requests and connections. */
 export const requestMetrics = {
   requests: counter(
     'kvorum_requests_total',
-    'Requests for keys by method and HTTP status code, on the worker that the client spoke to. 5xx and 429 are ' +
-      'the cluster’s fault; 4xx otherwise the client’s.',
+    'Data requests by method and HTTP status code, counted on the worker that received them from the ' +
+      'client.',
     { method: [...requestMethods, 'other'], code: ['200', '404', '429', '500', '503', '504', '507'] },
   ),
   requestSeconds: histogram(
-    'kvorum_request_seconds',
-    'From a request that was read whole to its reply, by method and class of the status code: what clients wait ' +
-      'for, with routing, forwarding and retries within the cluster.',
+    'kvorum_request_duration_seconds',
+    'Time from receiving a complete request to sending its response, by method and status class. ' +
+      'Includes routing, forwarding and retries within the cluster.',
     latencyBuckets,
     { method: requestMethods, class: codeClasses },
   ),
   inFlight: gauge(
     'kvorum_requests_in_flight',
-    'Requests for keys that wait for their answer. Rising while the rate of requests does not: something is stuck.',
+    'Data requests in progress. Growth at a constant request rate indicates stalled requests.',
   ),
-  watches: gauge('kvorum_watches', 'Clients that watch keys at this worker.'),
-  connections: gauge('kvorum_connections', 'Connections of clients that are open.'),
+  watches: gauge('kvorum_watches', 'Active client watches on this worker.'),
+  connections: gauge('kvorum_connections', 'Open client connections.'),
   crowdedOut: counter(
-    'kvorum_connections_crowded_out_total',
-    'Connections of clients that gave way because there were too many. ended: the one that had said nothing for ' +
-      'longest; refused: a new one, while all others were busy.',
-    { what: ['ended', 'refused'] },
+    'kvorum_connections_dropped_total',
+    'Client connections dropped at the connection limit. evicted: the connection that had been idle ' +
+      'longest was closed; rejected: a new connection was not accepted because none was idle.',
+    { action: ['evicted', 'rejected'] },
   ),
   plain: counter(
-    'kvorum_plain_requests_total',
-    'Requests that came without TLS where it is optional or required; the log names their addresses. Once none are ' +
-      'served any more, TLS can be required.',
-    { answer: ['served', 'refused'] },
+    'kvorum_plaintext_requests_total',
+    'Plaintext requests received while TLS is optional or required. The log lists the client ' +
+      'addresses. It is safe to require TLS once none are served.',
+    { result: ['served', 'rejected'] },
   ),
   certificateEnd: gauge(
-    'kvorum_certificate_end_timestamp_seconds',
-    'When the certificate that clients see ends; 0 without one.',
+    'kvorum_certificate_expiration_timestamp_seconds',
+    'Expiration time of the serving certificate of the client port, as Unix time; 0 without a ' +
+      'certificate.',
   ),
   failures: counter(
     'kvorum_quorum_failures_total',
-    'Requests that were answered without a quorum, by what was asked and why. no_quorum, unavailable: too few ' +
-      'replicas were reached in time; outcome_unknown: a write may or may not have been applied; moving: a planned ' +
-      'move took too long; overloaded, disk_full: refused at once.',
+    'Operations that did not reach a quorum, by operation and reason. no_quorum, unavailable: too few ' +
+      'replicas responded in time; outcome_unknown: a write may or may not have been applied; moving: a ' +
+      'primary handover took too long; overloaded, disk_full: rejected immediately.',
     { operation: ['read', 'write'], reason: failureReasons },
   ),
   forwards: counter(
     'kvorum_forwards_total',
-    'Requests passed on to the worker that can answer. About 1 - 1/workers of all, unless clients know the ring.',
+    'Requests forwarded to another worker. Expect a share of 1 - 1/workers unless clients route by the ' +
+      'ring.',
   ),
   forwardsBroken: counter(
-    'kvorum_forwards_broken_total',
-    'Forwards whose stream ended before the answer. Above 0: workers or the network between them fail.',
+    'kvorum_forward_failures_total',
+    'Forwarded requests whose peer connection closed before the response, which indicates a worker or ' +
+      'network failure.',
   ),
   repeated: counter(
-    'kvorum_attempts_repeated_total',
-    'Attempts repeated within the cluster, unseen by clients: failovers and moves show as a burst.',
+    'kvorum_request_retries_total',
+    'Retries within the cluster, which are invisible to clients. Failovers and handovers cause bursts.',
   ),
   overloaded: counter(
     'kvorum_requests_overloaded_total',
-    'Requests refused with 429 because too many were in flight on this worker.',
+    'Requests rejected with 429 because this worker had too many in flight.',
   ),
-  expired: counter(
-    'kvorum_requests_expired_total',
-    'Requests that ran into their deadline. Each was a client that waited in vain.',
-  ),
+  expired: counter('kvorum_request_timeouts_total', 'Requests that exceeded their deadline.'),
 };
 
 /** Metrics of authentication and authorization. */
 export const accessMetrics = {
   wouldRefuse: counter(
-    'kvorum_would_refuse_total',
-    'Requests that were answered, and will be refused once clients.auth is enforce. unauthenticated: the store did not ' +
-      'know who asked; forbidden: somebody whom no KvorumAccess allows that; limited: somebody asked for more than its ' +
-      'limits. The audit log names the first two.',
-    { reason: ['unauthenticated', 'forbidden', 'limited'] },
+    'kvorum_auth_permissive_denials_total',
+    'Requests that were served in permissive mode and would be denied with clients.auth set to ' +
+      'enforce. unauthenticated: no valid credentials; forbidden: not allowed by the access policy; ' +
+      'rate_limited: over the rate limit. The audit log records the first two.',
+    { reason: ['unauthenticated', 'forbidden', 'rate_limited'] },
   ),
   auditLost: counter(
-    'kvorum_audit_lines_lost_total',
-    'Lines of the audit log that were left out because whoever reads them is too slow.',
+    'kvorum_audit_lines_dropped_total',
+    'Audit log lines that were dropped because the consumer of the log was too slow.',
   ),
   configurationRejected: gauge(
     'kvorum_configuration_rejected',
@@ -104,83 +104,88 @@ export const accessMetrics = {
     { kind: configurationKinds },
   ),
   refusedDocuments: counter(
-    'kvorum_access_documents_refused_total',
-    'Times that this worker was given rules that it cannot use. It goes on by those that it has; with none it lets ' +
-      'nobody in.',
+    'kvorum_access_policy_load_failures_total',
+    'Times that this worker received an invalid access policy. It keeps its previous policy, or ' +
+      'rejects all clients if it has none.',
   ),
 };
 
 /** Metrics of replication, in the primary and follower roles. */
 export const replicationMetrics = {
   quorumWrite: histogram(
-    'kvorum_quorum_write_seconds',
-    'From a primary’s accepting a write to its being durable on a quorum. The one number that says how fast ' +
-      'writes are; its phases say why.',
+    'kvorum_quorum_write_duration_seconds',
+    'Time from the acceptance of a write by its primary until it is durable on a quorum. This is the ' +
+      'main write latency metric.',
     latencyBuckets,
   ),
   phases: histogram(
-    'kvorum_quorum_write_phase_seconds',
-    'Parts of a write on its primary. queue: accepted to handed out; local_fsync: handed out to durable here; ' +
-      'first_backup: handed out to durable on the first backup (at the same time as local_fsync: the slower of the ' +
-      'two makes the quorum); reply: quorum to answered.',
+    'kvorum_quorum_write_phase_duration_seconds',
+    'Write latency on the primary, by phase. queue: accepted to submitted; local_fsync: submitted to ' +
+      'durable locally; first_follower: submitted to durable on the first follower, concurrently with ' +
+      'local_fsync; reply: committed to response.',
     latencyBuckets,
     { phase: writePhases },
   ),
   uncommitted: gauge(
     'kvorum_uncommitted_entries',
-    'Writes that this worker handed out as primary and that no quorum holds yet.',
+    'Writes that this worker has submitted as primary and that are not yet durable on a quorum.',
   ),
-  uncommittedBytes: gauge('kvorum_uncommitted_bytes', 'Bytes of those writes.'),
+  uncommittedBytes: gauge('kvorum_uncommitted_bytes', 'Total size of the uncommitted writes.'),
   oldestUncommitted: gauge(
     'kvorum_oldest_uncommitted_seconds',
-    'Age of the oldest of them. Above a second: a partition of this primary has no quorum just now.',
+    'Age of the oldest uncommitted write. Above 1 s, a partition of this primary probably has no quorum.',
   ),
   lagEntries: gauge(
     'kvorum_slowest_replica_lag_entries',
-    'Committed entries that the slowest voter (the third of three) is not known to hold, of the partition where ' +
-      'that is most. Clients do not wait for it, but until it is level the loss of one more worker costs the quorum.',
+    'Committed entries that the slowest voter has not acknowledged; the maximum over the partitions of ' +
+      'this primary. Clients do not wait for this voter, but fault tolerance is reduced until it catches ' +
+      'up.',
   ),
   lagSeconds: gauge(
     'kvorum_slowest_replica_lag_seconds',
-    'For how long that voter has been behind, of the partition where that is longest; exact to 50 ms.',
+    'Time for which the slowest voter has been behind; the maximum over the partitions of this ' +
+      'primary, with a resolution of 50 ms.',
   ),
   reads: counter(
     'kvorum_reads_total',
-    'Reads answered here, by what gave the right to. lease: at once; round: after asking a quorum; replica: ' +
-      'by any replica, since the client allowed it. Many by round: leases are lost, nobody read for a while, or --read-mode quorum.',
-    { path: ['lease', 'round', 'replica'] },
+    'Reads served by this worker, by path. lease: locally under a read lease; quorum: after ' +
+      'confirmation by a quorum, because there was no lease or the read mode requires it; replica: by ' +
+      'any replica, as the client allowed.',
+    { path: ['lease', 'quorum', 'replica'] },
   ),
-  primaries: gauge('kvorum_primaries', 'Partitions that this worker serves as primary.'),
-  replicas: gauge('kvorum_replicas', 'Replicas that this worker holds.'),
+  primaries: gauge('kvorum_primaries', 'Partitions for which this worker is the primary.'),
+  replicas: gauge('kvorum_replicas', 'Replicas stored on this worker.'),
   leases: gauge(
-    'kvorum_leases_held',
-    'Partitions that this worker may read without asking. Below kvorum_primaries under reads: backups are slow; 0 with --read-mode quorum.',
+    'kvorum_read_leases',
+    'Partitions for which this worker has a read lease. A value below kvorum_primaries under read load ' +
+      'indicates slow followers. Always 0 in quorum read mode.',
   ),
   clockJumps: counter(
     'kvorum_clock_jumps_total',
-    'Times that all leases were dropped because wall clock and monotonic clock came apart: the machine was ' +
-      'suspended, or its clock was set.',
+    'Times that all read leases were dropped because the wall clock and the monotonic clock diverged, ' +
+      'after a host suspension or a clock adjustment.',
   ),
   fences: counter(
     'kvorum_fences_total',
-    'Fences answered: partitions for which this worker promised an epoch, and whole requests refused as stale. ' +
-      'Each failover and each move fences.',
-    { result: ['promised', 'refused'] },
+    'Fence results. promised: partitions for which this worker promised an epoch; rejected: stale ' +
+      'fence requests. Every failover and handover involves a fence.',
+    { result: ['promised', 'rejected'] },
   ),
   notFollowed: counter(
-    'kvorum_not_followed_total',
-    'Words of others that this worker did not follow: of a worker that its ring does not name, or with an ' +
-      'epoch that there cannot be. More than a few: somebody with the cluster key is wrong, or of ill will.',
-    { reason: ['stranger', 'impossible_epoch'] },
+    'kvorum_peer_messages_rejected_total',
+    'Ignored peer messages, by reason. non_member: the sender is not in the ring; epoch_out_of_range: ' +
+      'the epoch is invalid. A steady increase indicates a faulty or malicious process that has the ' +
+      'cluster key.',
+    { reason: ['non_member', 'epoch_out_of_range'] },
   ),
   epochsStarted: counter(
     'kvorum_epochs_started_total',
-    'Epochs that this worker began to lead, served in the end or not.',
+    'Epochs in which this worker became leader, whether or not it then served as primary.',
   ),
   epochsServed: counter('kvorum_epochs_served_total', 'Epochs in which this worker served as primary.'),
   stepDowns: counter(
     'kvorum_step_downs_total',
-    'Times that this worker ceased to lead a partition. Without a failover or a move to explain it: trouble.',
+    'Times that this worker stopped leading a partition. Expected only during failovers and handovers.',
   ),
   jobsDeadLettered: counter(
     'kvorum_jobs_dead_lettered_total',
@@ -188,118 +193,135 @@ export const replicationMetrics = {
   ),
   catchUpBytes: counter(
     'kvorum_catch_up_bytes_total',
-    'Bytes of log sent to replicas that were behind, or received by this one.',
+    'Bytes of replication log transferred to catch up lagging replicas.',
     { direction: directions },
   ),
-  copyBytes: counter('kvorum_copy_bytes_total', 'Bytes of full copies of partitions, before framing.', {
-    direction: directions,
-  }),
-  copiesUnderWay: gauge('kvorum_copies_under_way', 'Full copies of partitions that are being made.', {
-    direction: directions,
-  }),
+  copyBytes: counter(
+    'kvorum_snapshot_transfer_bytes_total',
+    'Bytes of partition snapshots transferred, excluding framing.',
+    {
+      direction: directions,
+    },
+  ),
+  copiesUnderWay: gauge(
+    'kvorum_snapshot_transfers_in_progress',
+    'Partition snapshots that are being transferred.',
+    {
+      direction: directions,
+    },
+  ),
   copies: counter(
-    'kvorum_copies_total',
-    'Full copies received, by what became of them. Many given up: the network or the disk is too slow.',
-    { result: ['taken_over', 'given_up'] },
+    'kvorum_snapshot_transfers_total',
+    'Incoming snapshot transfers, by result. Frequent aborts indicate a slow network or disk.',
+    { result: ['installed', 'aborted'] },
   ),
   corrupt: gauge(
-    'kvorum_damaged_replicas',
-    'Replicas in which damage was found and that wait for a copy from a peer. Above 0 for long: nobody can ' +
-      'give one.',
+    'kvorum_corrupt_replicas',
+    'Corrupt replicas on this worker that are waiting for a snapshot from a peer. A persistent value ' +
+      'above 0 means that no peer can provide one.',
   ),
   ringVersion: gauge(
     'kvorum_ring_version',
-    'Version of the newest ring known here. Workers differ for moments; for longer, one is cut off.',
+    'Version of the latest ring that this worker has received. A worker that stays behind the others ' +
+      'is disconnected from them.',
   ),
   controllers: gauge(
     'kvorum_controllers_connected',
-    'Controllers with a stream to this worker. 0: nobody would choose a new primary.',
+    'Controllers connected to this worker. Failover requires a controller.',
   ),
-  leaving: gauge('kvorum_leaving', '1 while this worker is stopping and hands its primaries over.'),
+  leaving: gauge(
+    'kvorum_shutting_down',
+    '1 while this worker is shutting down and handing over its primaries; otherwise 0.',
+  ),
 };
 
 /** Metrics of the local store and its disk. */
 export const storageMetrics = {
   batch: histogram(
     'kvorum_log_commit_entries',
-    'Entries made durable with one fsync. Growing batches are how throughput rises while the disk does not.',
+    'Entries made durable per fsync. Batches grow with load.',
     batchBuckets,
   ),
   fsync: histogram(
-    'kvorum_log_fsync_seconds',
-    'One commit of the log to the disk, its fsync included, and waits for a core left out where the kernel tells ' +
-      'them. Above 10 ms the disk bounds every write.',
+    'kvorum_log_fsync_duration_seconds',
+    'Duration of replication log commits, including fsync. Excludes time spent waiting for a CPU if ' +
+      'the kernel reports it. Above 10 ms, the disk dominates write latency.',
     latencyBuckets,
   ),
   commitsHere: counter(
-    'kvorum_log_commits_in_place_total',
-    'Commits of the log that the main thread made itself. It does while the disk takes less than a millisecond.',
+    'kvorum_log_inline_commits_total',
+    'Log commits performed on the main thread, which happens while commits take less than 1 ms.',
   ),
-  queue: gauge('kvorum_log_queue_bytes', 'Bytes handed to the log that are not durable yet.'),
+  queue: gauge('kvorum_log_queue_bytes', 'Bytes submitted to the replication log that are not yet durable.'),
   retained: gauge(
     'kvorum_log_retained_bytes',
-    'Bytes of entries kept in the log, for replicas that are behind and until the table is synced. Near ' +
-      '64 MiB per partition: a replica has been away for long.',
+    'Bytes retained in the replication log for lagging replicas and until the table is synced. A value ' +
+      'near 64 MiB per partition indicates a replica that has been down for a long time.',
   ),
   apply: histogram(
-    'kvorum_apply_seconds',
-    'One batch of committed entries written to the table, off the path of a write.',
+    'kvorum_apply_duration_seconds',
+    'Time to apply a batch of committed entries to the table. Writes do not wait for it.',
     latencyBuckets,
   ),
   applyLagEntries: gauge(
     'kvorum_apply_lag_entries',
-    'Committed entries that the table lacks; answered from memory meanwhile. At the bound (120,000) writes are ' +
-      'refused as overloaded.',
+    'Committed entries that have not been applied to the table and are served from memory. At the ' +
+      'limit (120,000), writes are rejected as overloaded.',
   ),
-  applyLagBytes: gauge('kvorum_apply_lag_bytes', 'Bytes of the entries kept in memory for the table.'),
+  applyLagBytes: gauge(
+    'kvorum_apply_lag_bytes',
+    'Size of the entries that are buffered in memory for the table.',
+  ),
   files: gauge(
     'kvorum_store_file_bytes',
-    'Size of the files of the store. A write-ahead log (_wal) beyond 128 MiB: checkpoints do not keep up.',
+    'Size of the files of the local store. A WAL above 128 MiB indicates that checkpoints are falling ' +
+      'behind.',
     { file: ['log', 'log_wal', 'table', 'table_wal'] },
   ),
   diskFree: gauge(
     'kvorum_disk_free_bytes',
-    'Room for data: on the file system of the store, and in pages of its own file that deletions have emptied.',
+    'Space available for data: free space on the file system of the data directory, plus free pages in ' +
+      'the table file.',
   ),
-  diskSize: gauge('kvorum_disk_size_bytes', 'Size of the file system of the store.'),
+  diskSize: gauge('kvorum_disk_size_bytes', 'Size of the file system that contains the data directory.'),
   putAside: gauge(
-    'kvorum_put_aside_bytes',
-    'Size of the stores that lie beside the one in use, since they could not be believed. disowned: the others hold ' +
-      'all of it, and it is deleted when room is short; kept: it may be the only copy of something, for a person ' +
-      'to look at.',
-    { kind: ['disowned', 'kept'] },
+    'kvorum_quarantined_bytes',
+    'Size of quarantined local stores. reclaimable: other replicas have all the data, and the files ' +
+      'are deleted when space is low; retained: the files may contain the only copy of some data and ' +
+      'need manual review.',
+    { kind: ['reclaimable', 'retained'] },
   ),
   diskFull: gauge(
     'kvorum_disk_full',
-    '1 while new values are refused for want of room; primaries move to workers with room.',
+    '1 while this worker rejects new values because its disk is full; otherwise 0. Its primaries move ' +
+      'to other workers.',
   ),
   locked: counter(
     'kvorum_store_locked_total',
-    'Times that another process, such as a sqlite3 shell, had a file of the store locked for half a second. The ' +
-      'worker waits, and its log names the process.',
+    'Times that another process, such as a sqlite3 shell, locked a file of the local store for 500 ms. ' +
+      'The worker waits and logs the process.',
   ),
-  scrubRows: counter('kvorum_scrub_rows_total', 'Rows of the table whose checksum was proved.'),
-  scrubRounds: counter('kvorum_scrub_rounds_total', 'Times that the whole table was looked through.'),
+  scrubRows: counter('kvorum_scrub_rows_total', 'Table rows whose checksums the scrubber has verified.'),
+  scrubRounds: counter('kvorum_scrub_passes_total', 'Completed scrubs of the entire table.'),
   scrubLast: gauge(
-    'kvorum_scrub_last_round_timestamp_seconds',
-    'When the whole table had last been looked through by this process; 0 if not yet.',
+    'kvorum_scrub_last_pass_timestamp_seconds',
+    'Time at which this process last completed a scrub of the entire table, as Unix time; 0 if it has ' +
+      'not.',
   ),
   scrubCorruption: counter(
-    'kvorum_scrub_damage_total',
-    'Damage found in the table. Any: the disk or the memory of this machine is not to be trusted.',
+    'kvorum_scrub_corruptions_total',
+    'Corruptions detected in the table. Any increase indicates a faulty disk or faulty memory.',
   ),
 };
 
 /** Metrics of the connections to other workers. */
 export const peerMetrics = {
-  connected: gauge(
-    'kvorum_peer_connected',
-    '1 while there is a stream to that worker. Both ends say so: 0 on one alone is a matter of moments.',
-    { peer: [] },
-  ),
+  connected: gauge('kvorum_peer_connected', '1 while this worker is connected to the peer; otherwise 0.', {
+    peer: [],
+  }),
   silence: gauge(
-    'kvorum_peer_silence_seconds',
-    'Since when nothing came from that worker on its stream; 0 without a stream.',
+    'kvorum_peer_last_message_age_seconds',
+    'Time since the last message from the peer; 0 if it is not connected.',
     { peer: [] },
   ),
   queue: gauge(
@@ -311,21 +333,26 @@ export const peerMetrics = {
 
 /** Per-partition metrics, exposed only with `--metrics-per-partition`. */
 export const partitionMetrics = {
-  primary: perPartition(gauge('kvorum_partition_primary', '1 on the worker that serves the partition.')),
-  epoch: perPartition(gauge('kvorum_partition_epoch', 'Newest epoch that the replica here is synced in.')),
+  primary: perPartition(
+    gauge('kvorum_partition_primary', '1 if this worker is the primary of the partition; otherwise 0.'),
+  ),
+  epoch: perPartition(gauge('kvorum_partition_epoch', 'Latest epoch in which the local replica is synced.')),
   committed: perPartition(
     counter(
       'kvorum_partition_committed_entries_total',
-      'Entries of the partition that are known to be committed here. Its rate on the primary: writes per second.',
+      'Entries that the local replica knows to be committed. On the primary, its rate is the write rate.',
     ),
   ),
   applyLag: perPartition(
-    gauge('kvorum_partition_apply_lag_entries', 'Committed entries that the table of the replica lacks.'),
+    gauge(
+      'kvorum_partition_apply_lag_entries',
+      'Committed entries that the local replica has not applied to its table.',
+    ),
   ),
   replicaLag: perPartition(
     gauge(
       'kvorum_partition_slowest_replica_lag_entries',
-      'On the primary: committed entries that the slowest voter is not known to hold.',
+      'Committed entries that the slowest voter has not acknowledged. Exported only by the primary.',
     ),
   ),
 };

@@ -39,7 +39,7 @@ export class TcpControllers implements Controllers {
 
   /** Returns why a controller's connection must be rejected, or null if it is accepted. */
   judge(hello: Hello): Refusal | null {
-    return this.streams.size >= controllersMax && !this.streams.has(hello.id) ? 'tooMany' : null;
+    return this.streams.size >= controllersMax && !this.streams.has(hello.id) ? 'too_many_connections' : null;
   }
 
   take(stream: FramedStream, hello: Hello, ended: (end: StreamEnd) => void): void {

@@ -106,10 +106,10 @@ export class TcpPeers implements Peers {
 
   /** Returns why an incoming connection from a worker must be rejected, or null if it is accepted. */
   judge(hello: Hello): Refusal | null {
-    if (this.opensTo(hello.id)) return 'wrongDirection';
+    if (this.opensTo(hello.id)) return 'wrong_direction';
     const run = this.streams.get(hello.id)?.run;
     const isOlder = run?.storeId === hello.storeId && run.bootCount > hello.bootCount;
-    return isOlder ? 'olderRun' : null;
+    return isOlder ? 'stale_boot' : null;
   }
 
   /** Registers an incoming or outgoing connection after its handshake. */

@@ -139,16 +139,16 @@ export class ClusterReconciler {
     const result = await this.reconcile().then(
       // The alert on failed reconciliations is the only lasting sign of a suspension, since no status is
       // written.
-      (fine): ReconcileResult => (this.wasSuspended ? 'failed' : fine ? 'done' : 'later'),
+      (fine): ReconcileResult => (this.wasSuspended ? 'failed' : fine ? 'success' : 'requeue'),
       (error: unknown): ReconcileResult => {
         this.options.warn('reconciliation failed', { resources: 'kvorumclusters', ...errorFields(error) });
         return 'failed';
       },
     );
     measurements.reconciled(result, timers.now() - startedAt);
-    this.backoffMs = result === 'done' ? backoffMinMs : Math.min(2 * this.backoffMs, backoffMaxMs);
+    this.backoffMs = result === 'success' ? backoffMinMs : Math.min(2 * this.backoffMs, backoffMaxMs);
     this.passing = false;
-    this.wake(result === 'done' || this.wasSuspended ? this.pauseMs() : this.backoffMs);
+    this.wake(result === 'success' || this.wasSuspended ? this.pauseMs() : this.backoffMs);
   }
 
   private pauseMs(): number {

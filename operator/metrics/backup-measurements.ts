@@ -14,7 +14,7 @@ export class BackupMeasurements {
   /** Why the target's backups cannot be listed; '' if they can. */
   lookFailure = '';
   /** Number of finished backups since this process started, by result. */
-  readonly ended = { good: 0, partial: 0, failed: 0 };
+  readonly ended = { success: 0, partial: 0, failed: 0 };
   /** Why the last backup to the configured target failed or is partial; '' if it succeeded. */
   failure = '';
   /** Whether the target had a successful backup and now has none. */
@@ -75,7 +75,7 @@ export class BackupMeasurements {
    * @param affectsHealth - False for a backup to another location than the configured target.
    */
   over({ phase, reason, markMs, bytes, endedAtMs }: BackupProgress, affectsHealth = true): void {
-    if (phase === 'Completed') this.ended.good += 1;
+    if (phase === 'Completed') this.ended.success += 1;
     else if (phase === 'Partial') this.ended.partial += 1;
     else this.ended.failed += 1;
     if (!affectsHealth) return;

@@ -3,78 +3,85 @@
  * it, and `kvorum_controller_*` describes the controller itself. Standby operators report 0 for the cluster
  * metrics. `docs/monitoring.md` is generated from these declarations.
  */
-import { orderKinds } from '../../core/control/workers/control-measurements.js';
+import type { TaskKind } from '../../core/control/task.js';
 import { durationBuckets, latencyBuckets } from '../../core/distribution.js';
 import { counter, gauge, histogram } from '../../platform/metrics/declaration.js';
 import { processMetrics } from '../../platform/metrics/process-metrics.js';
 import { streamMetrics } from '../../platform/stream/stream-metrics.js';
 
+/** The value of the `kind` label for each kind of reconfiguration. */
+export const taskLabels: Record<TaskKind, string> = {
+  first: 'bootstrap',
+  failover: 'failover',
+  move: 'move',
+  replace: 'replace',
+};
+
 export const clusterMetrics = {
-  ringVersion: gauge(
-    'kvorum_cluster_ring_version',
-    'Version of the ring document. Each change of the ring adds 1.',
-  ),
-  epoch: gauge('kvorum_cluster_epoch', 'Newest epoch that was given out.'),
+  ringVersion: gauge('kvorum_cluster_ring_version', 'Version of the ring. Each change increments it.'),
+  epoch: gauge('kvorum_cluster_epoch', 'Highest epoch that the controller has allocated.'),
   partitions: gauge(
     'kvorum_cluster_partitions',
-    'Partitions by state; the states exclude each other. without_quorum: cannot be used now, for want of workers ' +
-      'or because no replica may become primary; under_replicated: served, but with fewer level replicas than asked for.',
+    'Partitions by state; the states are mutually exclusive. without_quorum: unavailable, because too ' +
+      'few workers are up or no replica is eligible as primary; under_replicated: available, with fewer ' +
+      'in-sync replicas than configured.',
     { state: ['fully_replicated', 'under_replicated', 'without_quorum'] },
   ),
   fewCopies: gauge(
-    'kvorum_cluster_partitions_few_copies',
-    'Partitions that are kept by fewer than three workers, whatever replication factor was asked for.',
+    'kvorum_cluster_partitions_low_replication_factor',
+    'Partitions with fewer than three replicas, regardless of the configured replication factor.',
   ),
   moving: gauge(
     'kvorum_cluster_partitions_moving',
-    'Partitions that are being reconfigured or copied, in whatever state they are.',
+    'Partitions that are being reconfigured or are building a new replica, in any state.',
   ),
   workers: gauge(
     'kvorum_cluster_workers',
-    'Workers by state. suspected: silent, being probed; lost: counts as dead; leaving, draining: on request.',
+    'Workers by state. suspected: missed heartbeats and is being probed; unreachable: declared dead; ' +
+      'leaving: about to restart; draining: being removed.',
     { state: ['starting', 'ready', 'suspected', 'lost', 'leaving', 'draining'] },
   ),
   heartbeatAge: gauge(
     'kvorum_cluster_worker_heartbeat_age_seconds',
-    'Since when nothing was heard of that worker. Above 1.5 s it is suspected.',
+    'Time since the last heartbeat of the worker. By default, the controller probes it after 1.5 s.',
     { worker: [] },
   ),
   workerPrimaries: gauge(
     'kvorum_cluster_worker_primaries',
-    'Partitions that the ring gives to that worker as primary. Far apart for long: the balance is off.',
+    'Partitions whose primary the ring assigns to the worker.',
     { worker: [] },
   ),
-  workerReplicas: gauge('kvorum_cluster_worker_replicas', 'Replicas that the ring gives to that worker.', {
+  workerReplicas: gauge('kvorum_cluster_worker_replicas', 'Replicas that the ring assigns to the worker.', {
     worker: [],
   }),
   workerDiskFull: gauge(
     'kvorum_cluster_worker_disk_full',
-    '1 while that worker refuses new values for want of room.',
+    '1 while the worker rejects new values because its disk is full; otherwise 0.',
     {
       worker: [],
     },
   ),
   corrupt: gauge(
-    'kvorum_cluster_damaged_replicas',
-    'Replicas in which a scrub or a read found damage and that were not replaced by a copy yet.',
+    'kvorum_cluster_corrupt_replicas',
+    'Replicas in which a scrub or a read detected corruption and that have not been rebuilt yet.',
   ),
   missing: gauge(
     'kvorum_cluster_replicas_missing',
-    'Replicas to be made anew, since their workers or their stores are gone or there are too few.',
+    'Replicas that must be built because a worker or its data is gone, or a partition has too few.',
   ),
   misplaced: gauge(
     'kvorum_cluster_replicas_misplaced',
-    'Replicas that are to move to another worker, for balance, zones or a drain.',
+    'Replicas that must move to another worker for balancing, zone placement or a drain.',
   ),
-  joining: gauge('kvorum_cluster_replicas_joining', 'Replicas that are being filled just now.'),
+  joining: gauge('kvorum_cluster_replicas_joining', 'Replicas that are currently being built.'),
   repairLeft: gauge(
-    'kvorum_cluster_repair_seconds_left',
-    'Estimate of how long it takes until no replica is missing or misplaced, from the pace of the last minutes. ' +
-      '0: nothing to do; NaN: something to do, and nothing was done yet to tell the pace from.',
+    'kvorum_cluster_repair_remaining_seconds',
+    'Estimated time until no replica is missing or misplaced, based on recent progress. 0 if there is ' +
+      'no work; NaN if there is no progress to estimate from yet.',
   ),
   placed: counter(
     'kvorum_cluster_replicas_placed_total',
-    'Replicas that took their place, filled: one that was missing, or one that moved.',
+    'Replicas that finished building, by whether they replaced a missing or a misplaced replica.',
     { kind: ['missing', 'misplaced'] },
   ),
 };
@@ -82,121 +89,129 @@ export const clusterMetrics = {
 export const backupMetrics = {
   ended: counter(
     'kvorum_backups_total',
-    'Backups that have ended, by result. partial: it shows no one instant, or partitions are missing.',
-    { result: ['good', 'partial', 'failed'] },
+    'Finished backups, by result. partial: the backup lacks partitions or a consistent recovery point.',
+    { result: ['success', 'partial', 'failed'] },
   ),
   hasFailed: gauge(
     'kvorum_backup_last_failed',
     '1 if the last backup to the configured target failed or is partial, or if its backups have disappeared.',
   ),
   lastGood: gauge(
-    'kvorum_backup_last_good_timestamp_seconds',
-    'The instant that the newest good backup shows, as Unix time; 0 while none is known.',
+    'kvorum_backup_last_success_timestamp_seconds',
+    'Recovery point of the latest successful backup, as Unix time; 0 if none is known.',
   ),
-  lastGoodBytes: gauge('kvorum_backup_last_good_bytes', 'Size of the newest good backup.'),
+  lastGoodBytes: gauge('kvorum_backup_last_success_bytes', 'Size of the latest successful backup.'),
   late: gauge(
-    'kvorum_backup_late_seconds',
-    'For how long there should have been another good backup by the schedule; 0 if all is well, or there is none.',
+    'kvorum_backup_overdue_seconds',
+    'Time by which the next successful backup is overdue; 0 if it is not, or if there is no schedule.',
   ),
   lastTest: gauge(
     'kvorum_backup_last_test_restore_timestamp_seconds',
-    'When a backup was restored last to try it, as Unix time; 0 while none is known.',
+    'Time of the last successful test restore, as Unix time; 0 if none is known.',
   ),
   testLate: gauge(
-    'kvorum_backup_test_restore_late_seconds',
-    'For how long another test restore should have succeeded, a day after it was due; 0 if all is well, or there are to be none.',
+    'kvorum_backup_test_restore_overdue_seconds',
+    'Time by which a successful test restore is overdue, after a grace period of one day; 0 if it is ' +
+      'not, or if test restores are disabled.',
   ),
   logLag: gauge(
-    'kvorum_backup_log_lag_seconds',
-    'Age of the latest restore point: later writes would be lost with all disks. 0 if the log is not archived.',
+    'kvorum_log_archive_lag_seconds',
+    'Age of the latest restore point. Later writes would be lost if all disks failed. 0 if log ' +
+      'archiving is disabled.',
   ),
   objective: gauge(
     'kvorum_backup_recovery_point_objective_seconds',
-    'The configured maximum age of the latest restore point. 0 if the log is not archived.',
+    'Configured maximum age of the latest restore point. 0 if log archiving is disabled.',
   ),
-  logBytes: counter('kvorum_backup_log_bytes_total', 'Written into the target of backups as log.'),
+  logBytes: counter(
+    'kvorum_log_archive_bytes_total',
+    'Bytes written to the log archive in the backup target.',
+  ),
   logGaps: counter(
-    'kvorum_backup_log_gaps_total',
-    'Times that a log went on without the archive, by partition: a backup is made then, and instants between are lost.',
+    'kvorum_log_archive_gaps_total',
+    'Gaps in the log archive, counted per partition. A gap triggers a full backup, and points in time ' +
+      'within it cannot be restored.',
   ),
 };
 
 export const controllerMetrics = {
   failover: histogram(
-    'kvorum_controller_failover_seconds',
-    'From the last sign of life of a primary to the ring naming another, by partition: how long its keys could not ' +
-      'be written.',
+    'kvorum_controller_failover_duration_seconds',
+    'Time from the last contact with a failed primary until the ring names its successor, per ' +
+      'partition. The partition accepts no writes during this time.',
     durationBuckets,
   ),
   reconfiguration: histogram(
-    'kvorum_controller_reconfiguration_seconds',
-    'From the order to reconfigure a partition to its new configuration, of those that were done. For moves, ' +
-      'writes wait for a part of it.',
+    'kvorum_controller_reconfiguration_duration_seconds',
+    'Duration of successful partition reconfigurations, by kind. A move pauses writes for part of this ' +
+      'time.',
     durationBuckets,
-    { kind: orderKinds },
+    { kind: Object.values(taskLabels) },
   ),
   reconfigurations: counter(
     'kvorum_controller_reconfigurations_total',
-    'Partitions reconfigured, by kind and result. What failed is tried again; failing for minutes is trouble.',
-    { kind: orderKinds, result: ['done', 'failed'] },
+    'Partition reconfigurations, by kind and result. Failed ones are retried.',
+    { kind: Object.values(taskLabels), result: ['success', 'failed'] },
   ),
   suspected: counter(
     'kvorum_controller_workers_suspected_total',
-    'Times that a worker fell silent or its stream broke, and was probed. Often, without losses: the network or a ' +
-      'machine is overloaded.',
+    'Times that a worker was probed after missed heartbeats or a closed connection. Frequent probes ' +
+      'without failures indicate an overloaded network or host.',
   ),
-  lost: counter('kvorum_controller_workers_lost_total', 'Times that a worker was declared dead.'),
+  lost: counter('kvorum_controller_workers_declared_dead_total', 'Times that a worker was declared dead.'),
   ringWrites: counter(
     'kvorum_controller_ring_writes_total',
-    'Compare-and-swaps of the ring document, by result. conflict: another controller was first; unknown: no answer ' +
-      'in time, so it is read again.',
-    { result: ['swapped', 'conflict', 'unknown'] },
+    'Compare-and-swap writes of the ring, by result. conflict: the ring was modified concurrently; ' +
+      'unknown: there was no definite response, so the ring is read again.',
+    { result: ['success', 'conflict', 'unknown'] },
   ),
   ringWrite: histogram(
-    'kvorum_controller_ring_write_seconds',
-    'One compare-and-swap of the ring document. A failover needs two.',
+    'kvorum_controller_ring_write_duration_seconds',
+    'Duration of compare-and-swap writes of the ring. A failover requires two.',
     latencyBuckets,
   ),
   leader: gauge(
     'kvorum_controller_leader',
-    '1 on the controller that decides; 0 on those that wait to. The sum is 1, for moments at a change 0.',
+    '1 on the active controller and 0 on standbys. The sum is 1, except briefly during a leader change.',
   ),
   leaderChanges: counter(
     'kvorum_controller_leader_changes_total',
-    'Times that this process became the leader.',
+    'Times that this process became the active controller.',
   ),
   halted: gauge(
     'kvorum_controller_halted',
-    '1 if the controller found something only a person can put right and decides nothing more; its status says what.',
+    '1 if the controller has halted and requires manual intervention; otherwise 0. Its status reports ' +
+      'the reason.',
   ),
   reconciles: counter(
     'kvorum_controller_reconciles_total',
-    'Passes over the objects on Kubernetes, by result. later: something did not go through, tried again soon; ' +
-      'failed: a pass that broke off. Locally there are none.',
-    { result: ['done', 'later', 'failed'] },
+    'Reconciliations of the KvorumCluster, by result. requeue: incomplete and retried shortly; failed: ' +
+      'aborted by an error, or suspended. Always 0 outside Kubernetes.',
+    { result: ['success', 'requeue', 'failed'] },
   ),
   reconcile: histogram(
-    'kvorum_controller_reconcile_seconds',
-    'One pass over the objects on Kubernetes.',
+    'kvorum_controller_reconcile_duration_seconds',
+    'Duration of reconciliations of the KvorumCluster.',
     latencyBuckets,
   ),
   apiRequests: counter(
     'kvorum_controller_api_requests_total',
-    'Requests to the API server by method and what came of them. unanswered: no reply in time; refused: 4xx other ' +
-      'than 404 and 409; failed: 5xx.',
+    'Requests to the Kubernetes API server, by method and result. rejected: 4xx other than 404 and ' +
+      '409; failed: 5xx; no_response: timeout or connection error.',
     {
       method: ['GET', 'POST', 'PUT', 'PATCH', 'DELETE'],
-      result: ['done', 'conflict', 'not_found', 'refused', 'failed', 'unanswered'],
+      result: ['success', 'conflict', 'not_found', 'rejected', 'failed', 'no_response'],
     },
   ),
   apiRequest: histogram(
-    'kvorum_controller_api_request_seconds',
-    'One request to the API server.',
+    'kvorum_controller_api_request_duration_seconds',
+    'Duration of requests to the Kubernetes API server.',
     latencyBuckets,
   ),
   watchEnds: counter(
-    'kvorum_controller_watch_ends_total',
-    'Watches that ended and were taken up again. Each does every half minute; more, and the API server is unwell.',
+    'kvorum_controller_watch_restarts_total',
+    'Kubernetes watches that closed and were restarted. Each watch restarts about every 30 s; a higher ' +
+      'rate indicates API server problems.',
   ),
 };
 

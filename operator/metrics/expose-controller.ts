@@ -7,7 +7,7 @@ import type { Repairs } from '../../core/control/status/repairs.js';
 import type { ControllerView } from '../../core/control/status/controller-view.js';
 import { ProgressEstimate } from '../../core/snapshot/progress-estimate.js';
 import type { Metrics } from '../../platform/metrics/metrics.js';
-import { backupMetrics, clusterMetrics, controllerMetrics } from './controller-metrics.js';
+import { backupMetrics, clusterMetrics, controllerMetrics, taskLabels } from './controller-metrics.js';
 import type { OperatorMeasurements } from './operator-measurements.js';
 
 export interface ShownController {
@@ -120,12 +120,12 @@ function exposeRepairs(metrics: Metrics, { measurements, now }: ShownController,
 function exposeReconfigurations(metrics: Metrics, { control }: OperatorMeasurements): void {
   metrics.histogram(controllerMetrics.failover, () => control.failover);
   metrics.histogram(controllerMetrics.reconfiguration, () =>
-    orderKinds.map((kind) => [{ kind }, control.reconfiguration[kind]] as const),
+    orderKinds.map((kind) => [{ kind: taskLabels[kind] }, control.reconfiguration[kind]] as const),
   );
   metrics.total(controllerMetrics.reconfigurations, () =>
     orderKinds.flatMap((kind) => [
-      [{ kind, result: 'done' }, control.done[kind]] as const,
-      [{ kind, result: 'failed' }, control.failed[kind]] as const,
+      [{ kind: taskLabels[kind], result: 'success' }, control.done[kind]] as const,
+      [{ kind: taskLabels[kind], result: 'failed' }, control.failed[kind]] as const,
     ]),
   );
   metrics.total(controllerMetrics.suspected, () => control.suspected);

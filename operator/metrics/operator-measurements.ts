@@ -8,7 +8,7 @@ import { BackupMeasurements } from './backup-measurements.js';
 import { LogMeasurements } from './log-measurements.js';
 
 export type RingWriteResult = 'swapped' | 'conflict' | 'unknown';
-export type ReconcileResult = 'done' | 'later' | 'failed';
+export type ReconcileResult = 'success' | 'requeue' | 'failed';
 
 const msPerSecond = 1_000;
 
@@ -16,9 +16,9 @@ export class OperatorMeasurements {
   readonly control = new ControlMeasurements();
   readonly backups = new BackupMeasurements();
   readonly log = new LogMeasurements();
-  readonly ringWrites: Record<RingWriteResult, number> = { swapped: 0, conflict: 0, unknown: 0 };
+  readonly ringWrites = { success: 0, conflict: 0, unknown: 0 };
   readonly ringWrite = new Distribution(latencyBuckets);
-  readonly reconciles: Record<ReconcileResult, number> = { done: 0, later: 0, failed: 0 };
+  readonly reconciles: Record<ReconcileResult, number> = { success: 0, requeue: 0, failed: 0 };
   readonly reconcile = new Distribution(latencyBuckets);
   /** Request counts, by method and result. */
   readonly apiRequests = new Map<string, { method: string; result: string; count: number }>();
@@ -27,7 +27,7 @@ export class OperatorMeasurements {
   leaderChanges = 0;
 
   ringWritten(result: RingWriteResult, tookMs: number): void {
-    this.ringWrites[result] += 1;
+    this.ringWrites[result === 'swapped' ? 'success' : result] += 1;
     this.ringWrite.record(tookMs / msPerSecond);
   }
 

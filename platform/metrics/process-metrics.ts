@@ -5,23 +5,23 @@ import { counter, gauge, histogram } from './declaration.js';
 export const processMetrics = {
   build: gauge(
     'kvorum_build_info',
-    'Always 1; the labels say what runs. Two versions for longer than a rollout takes: the rollout is stuck.',
+    'Always 1. The labels are the Kvorum and Node.js versions of the process.',
     { version: [], node: [] },
   ),
   eventLoopDelay: histogram(
     'kvorum_event_loop_delay_seconds',
-    'How late a timer ran that fires twice a second. Above 50 ms the process stands still at times: too little processor time, ' +
-      'or a pause of garbage collection; above 1 s others may take it for dead.',
+    'Delay of a timer that fires every 500 ms. Values above 50 ms indicate CPU starvation or garbage ' +
+      'collection pauses; above 1 s, the process may be declared dead.',
     latencyBuckets,
   ),
   eventLoopActive: counter(
     'kvorum_event_loop_active_seconds_total',
-    'Time in which the main thread was busy. A rate near 1 means that it can take no more load.',
+    'Time that the main thread was busy. A rate near 1 means that it is saturated.',
   ),
   turns: counter(
-    'kvorum_event_loop_turns_total',
-    'Turns of the main thread that ended with something to write or to send. What one turn does shares its price: ' +
-      'under load there are fewer of them than requests.',
+    'kvorum_event_loop_flushes_total',
+    'Event loop iterations that ended by flushing disk or network writes. Under load, one flush serves ' +
+      'several requests.',
   ),
   requestExceptions: counter(
     'kvorum_request_exceptions_total',
@@ -30,7 +30,7 @@ export const processMetrics = {
   ),
   logged: counter(
     'kvorum_messages_logged_total',
-    'Lines in the log by level, whether or not the level is shown. Errors are worth a look each.',
+    'Log messages by level, including those below the configured level.',
     { level: ['debug', 'info', 'warn', 'error'] },
   ),
 };

@@ -26,8 +26,8 @@ import type { Purpose } from './frame-parser.js';
 export const closeReasons = [
   'ended',
   'failed',
-  'silent',
-  'queueFull',
+  'idle_timeout',
+  'queue_full',
   'malformed',
   'refused',
   'replaced',
@@ -214,7 +214,7 @@ export class FramedStream {
     if (this.closedReason !== null) return false;
     const queued = this.queuedBytes;
     if (queued <= this.settings.queueBytesMax) return true;
-    this.finish('queueFull', `${queued} bytes were waiting`);
+    this.finish('queue_full', `${queued} bytes were waiting`);
     return false;
   }
 
@@ -262,7 +262,7 @@ export class FramedStream {
    */
   check(now: number, sinceCheckMs: number, late: boolean): void {
     if (!late && now - this.heardAt > this.silentMsMax) {
-      this.finish('silent', `nothing came for ${Math.round(now - this.heardAt)} ms`);
+      this.finish('idle_timeout', `nothing came for ${Math.round(now - this.heardAt)} ms`);
     } else if (now - this.sentAt >= sinceCheckMs) {
       this.sendFrame(this.aliveFrame);
     }
@@ -282,7 +282,7 @@ export class FramedStream {
       this.socket.destroy();
     }
     // A full queue is detected within a send call, so defer the callback to avoid reentrancy.
-    if (reason === 'queueFull') this.settings.endOfTick.defer(() => this.handler.closed({ reason, detail }));
+    if (reason === 'queue_full') this.settings.endOfTick.defer(() => this.handler.closed({ reason, detail }));
     else this.handler.closed({ reason, detail });
   }
 }

@@ -13,22 +13,22 @@ export type Self = Omit<Hello, 'protocolVersion' | 'seen'>;
 /** Reasons for rejecting a peer connection. */
 export const refusals = [
   /** The peer did not use the cluster key. */
-  'noKey',
+  'no_cluster_key',
   /** The peer uses a different protocol version. */
-  'otherVersion',
-  'otherCluster',
+  'version_mismatch',
+  'cluster_mismatch',
   /** The peer belongs to a clone of this cluster, which has a different deployment ID. */
-  'otherHome',
+  'deployment_mismatch',
   /** The peer has the same ID as this process. */
-  'sameId',
+  'duplicate_id',
   /** The peer is not the worker that was expected at this address. */
-  'unexpectedId',
-  'unexpectedRole',
+  'unexpected_id',
+  'unexpected_role',
   /** The connection was opened by the wrong side of the pair. */
-  'wrongDirection',
+  'wrong_direction',
   /** A later boot of the same worker is already connected. */
-  'olderRun',
-  'tooMany',
+  'stale_boot',
+  'too_many_connections',
 ] as const;
 export type Refusal = (typeof refusals)[number];
 
@@ -62,9 +62,9 @@ export function parseHello(payload: Uint8Array): Hello {
 
 /** Runs the checks that apply to every peer. Returns the reason for rejecting it, or null. */
 export function judgeHello(self: Self, hello: Hello): Refusal | null {
-  if (hello.clusterId !== self.clusterId) return 'otherCluster';
-  if (!isSameHome(homeOfRun(self.runId), homeOfRun(hello.runId))) return 'otherHome';
-  if (hello.id === self.id) return 'sameId';
+  if (hello.clusterId !== self.clusterId) return 'cluster_mismatch';
+  if (!isSameHome(homeOfRun(self.runId), homeOfRun(hello.runId))) return 'deployment_mismatch';
+  if (hello.id === self.id) return 'duplicate_id';
   return null;
 }
 
@@ -75,6 +75,6 @@ export function judgeHello(self: Self, hello: Hello): Refusal | null {
 export function judgeAnswer(self: Self, hello: Hello, expectedId: string): Refusal | null {
   const refusal = judgeHello(self, hello);
   if (refusal !== null) return refusal;
-  if (hello.role !== 'worker') return 'unexpectedRole';
-  return hello.id === expectedId ? null : 'unexpectedId';
+  if (hello.role !== 'worker') return 'unexpected_role';
+  return hello.id === expectedId ? null : 'unexpected_id';
 }

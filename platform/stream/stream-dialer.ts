@@ -95,7 +95,7 @@ export class StreamDialer {
   private dial(): void {
     const { self, keys, settings, connectTimeoutMs, helloTimeoutMs } = this.options;
     const socket = dial(this.address, keys.forAttempt(this.failedHandshakes));
-    const timer = new HandshakeTimer((detail) => stream.close('silent', detail));
+    const timer = new HandshakeTimer((detail) => stream.close('idle_timeout', detail));
     timer.allow(connectTimeoutMs, 'no answer while connecting');
     // The peer is listening. Give it the longer handshake timeout: if it is slow, reconnecting would not
     // help.
@@ -120,7 +120,7 @@ export class StreamDialer {
       hello = parseHello(payload);
     } catch (error) {
       if (!(error instanceof OtherVersionError)) throw error;
-      this.refuse(stream, 'otherVersion', error.message);
+      this.refuse(stream, 'version_mismatch', error.message);
       return;
     }
     const refusal = judgeAnswer(this.options.self, hello, this.expectedId);

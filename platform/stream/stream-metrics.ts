@@ -7,19 +7,23 @@ import type { CloseReason, Traffic } from './framed-stream.js';
 import type { Refusal } from './handshake.js';
 
 export const streamMetrics = {
-  opened: counter('kvorum_streams_opened_total', 'Streams between processes whose handshake succeeded.'),
+  opened: counter(
+    'kvorum_peer_connections_opened_total',
+    'Connections between cluster processes that completed the handshake.',
+  ),
   closed: counter(
-    'kvorum_streams_closed_total',
-    'Streams that ended, by reason. silent, failed: the network or the other machine; queueFull: the other side takes ' +
-      'less than it is sent; malformed: it is no Kvorum of this version.',
+    'kvorum_peer_connections_closed_total',
+    'Closed connections between cluster processes, by reason. idle_timeout, failed: network or host ' +
+      'failure; queue_full: the peer reads too slowly; malformed: the peer sent an invalid frame.',
     { reason: closeReasons },
   ),
   refused: counter(
-    'kvorum_streams_refused_total',
-    'Handshakes refused, by reason. Any but olderRun and wrongDirection: something is configured wrongly.',
+    'kvorum_peer_connections_rejected_total',
+    'Rejected handshakes between cluster processes, by reason. Reasons other than stale_boot and ' +
+      'wrong_direction usually indicate a configuration error.',
     { reason: refusals },
   ),
-  bytes: counter('kvorum_stream_bytes_total', 'Bytes on streams between processes of the cluster.', {
+  bytes: counter('kvorum_peer_bytes_total', 'Bytes transferred between cluster processes.', {
     direction: ['sent', 'received'],
   }),
 };

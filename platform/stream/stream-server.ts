@@ -51,7 +51,7 @@ export class StreamServer {
   ) {
     this.server = createServer({ noDelay: true }, (socket) => this.connected(socket));
     this.server.maxConnections = connectionsMax;
-    this.server.on('drop', () => options.metrics.countRefused('tooMany'));
+    this.server.on('drop', () => options.metrics.countRefused('too_many_connections'));
   }
 
   /** Starts listening and resolves with the bound port. Rejects if the address cannot be bound. */
@@ -72,7 +72,7 @@ export class StreamServer {
   private connected(socket: Socket): void {
     const { keys, helloTimeoutMs, logger, metrics } = this.options;
     const refused = () => {
-      metrics.countRefused('noKey');
+      metrics.countRefused('no_cluster_key');
       logger.warn('stream refused', {
         from: socket.remoteAddress,
         reason: 'it speaks without a cluster key',
@@ -84,7 +84,7 @@ export class StreamServer {
 
   private accepted(socket: Socket): void {
     const { settings, helloTimeoutMs, metrics } = this.options;
-    const timer = new HandshakeTimer((detail) => stream.close('silent', detail));
+    const timer = new HandshakeTimer((detail) => stream.close('idle_timeout', detail));
     timer.allow(helloTimeoutMs, 'no hello');
     const done = () => {
       timer.end();
@@ -111,11 +111,11 @@ export class StreamServer {
     } catch (error) {
       if (!(error instanceof OtherVersionError)) throw error;
       stream.sendFrame(encodeBlankHello(self));
-      this.refuse(stream, 'otherVersion', error.message);
+      this.refuse(stream, 'version_mismatch', error.message);
       return;
     }
     const stranger = judgeHello(self, hello);
-    const isOurs = stranger === null || stranger === 'sameId';
+    const isOurs = stranger === null || stranger === 'duplicate_id';
     stream.sendFrame(isOurs ? encodeHello(self, this.handler.seen(hello)) : encodeBlankHello(self));
     if (stream.purpose === 'probe') {
       stream.close('stopped');

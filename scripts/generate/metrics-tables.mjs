@@ -29,7 +29,7 @@ function withTable(document, name, declarations) {
   const rows = declarations.map(
     (found) => `| \`${found.name}\` | ${found.type} | ${labels(found)} | ${cell(found.help)} |\n`,
   );
-  const table = `\n| metric | type | labels | what it says |\n|---|---|---|---|\n${rows.join('')}\n`;
+  const table = `\n| Metric | Type | Labels | Description |\n|---|---|---|---|\n${rows.join('')}\n`;
   return document.slice(0, from + begin.length) + table + document.slice(to);
 }
 

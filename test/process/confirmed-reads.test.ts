@@ -18,11 +18,11 @@ it('serves reads on every worker without using a read lease', async () => {
   for (const url of urls) {
     for (const key of keys) expect(await (await fetch(`${url}${key}`)).text()).toBe(key);
   }
-  const counts = { lease: 0, round: 0 };
+  const counts = { lease: 0, quorum: 0 };
   for (const url of urls) {
     const metrics = await (await fetch(`${url}/metrics`)).text();
-    for (const [, path, count] of metrics.matchAll(/^kvorum_reads_total\{path="(lease|round)"\} (\d+)$/gm))
+    for (const [, path, count] of metrics.matchAll(/^kvorum_reads_total\{path="(lease|quorum)"\} (\d+)$/gm))
       counts[path as keyof typeof counts] += Number(count);
   }
-  expect(counts).toEqual({ lease: 0, round: urls.length * keys.length });
+  expect(counts).toEqual({ lease: 0, quorum: urls.length * keys.length });
 });

@@ -124,19 +124,19 @@ describe('metric values', () => {
     for (let index = 0; index < 64; index += 1) expect((await put(`key-${index}`)).ok).toBe(true);
     const after = await workers();
     const grown = (prefix: string) => over(after, prefix) - over(before, prefix);
-    expect(grown('kvorum_quorum_write_seconds_count')).toBe(64);
-    for (const phase of ['queue', 'local_fsync', 'first_backup', 'reply']) {
-      expect(grown(`kvorum_quorum_write_phase_seconds_count{phase="${phase}"}`)).toBe(64);
+    expect(grown('kvorum_quorum_write_duration_seconds_count')).toBe(64);
+    for (const phase of ['queue', 'local_fsync', 'first_follower', 'reply']) {
+      expect(grown(`kvorum_quorum_write_phase_duration_seconds_count{phase="${phase}"}`)).toBe(64);
     }
-    expect(grown('kvorum_request_seconds_count{method="PUT",class="2xx"}')).toBe(64);
+    expect(grown('kvorum_request_duration_seconds_count{method="PUT",class="2xx"}')).toBe(64);
     expect(grown('kvorum_requests_total{method="PUT"')).toBe(64);
     // One entry on each of three replicas.
     expect(grown('kvorum_log_commit_entries_sum')).toBe(3 * 64);
-    expect(grown('kvorum_log_fsync_seconds_count')).toBeGreaterThan(0);
+    expect(grown('kvorum_log_fsync_duration_seconds_count')).toBeGreaterThan(0);
     expect(grown('kvorum_forwards_total')).toBeGreaterThan(0);
-    expect(grown('kvorum_event_loop_turns_total')).toBeGreaterThan(64);
-    expect(grown('kvorum_stream_bytes_total{direction="sent"}')).toBeGreaterThan(64 * 2 * value.length);
-    const slowest = total(after[0] ?? new Map<string, number>(), 'kvorum_quorum_write_seconds_sum');
+    expect(grown('kvorum_event_loop_flushes_total')).toBeGreaterThan(64);
+    expect(grown('kvorum_peer_bytes_total{direction="sent"}')).toBeGreaterThan(64 * 2 * value.length);
+    const slowest = total(after[0] ?? new Map<string, number>(), 'kvorum_quorum_write_duration_seconds_sum');
     expect(slowest).toBeGreaterThan(0);
   });
 
@@ -147,7 +147,7 @@ describe('metric values', () => {
     const after = await workers();
     const grown = (prefix: string) => over(after, prefix) - over(before, prefix);
     expect(grown('kvorum_requests_total{method="GET",code="404"}')).toBe(1);
-    expect(grown('kvorum_request_seconds_count{method="GET",class="2xx"}')).toBe(1);
+    expect(grown('kvorum_request_duration_seconds_count{method="GET",class="2xx"}')).toBe(1);
     expect(grown('kvorum_reads_total')).toBe(2);
   });
 
@@ -167,22 +167,22 @@ describe('metric values', () => {
       200_000,
     );
     const grown = (prefix: string) => total(after, prefix) - total(before, prefix);
-    expect(grown('kvorum_controller_workers_lost_total')).toBe(1);
+    expect(grown('kvorum_controller_workers_declared_dead_total')).toBe(1);
     expect(grown('kvorum_controller_workers_suspected_total')).toBeGreaterThan(0);
     expect(
-      grown('kvorum_controller_reconfigurations_total{kind="failover",result="done"}'),
+      grown('kvorum_controller_reconfigurations_total{kind="failover",result="success"}'),
     ).toBeGreaterThanOrEqual(led);
-    expect(grown('kvorum_controller_failover_seconds_count')).toBeGreaterThanOrEqual(led);
-    expect(grown('kvorum_controller_failover_seconds_sum')).toBeGreaterThan(0);
+    expect(grown('kvorum_controller_failover_duration_seconds_count')).toBeGreaterThanOrEqual(led);
+    expect(grown('kvorum_controller_failover_duration_seconds_sum')).toBeGreaterThan(0);
     expect(grown('kvorum_cluster_replicas_placed_total{kind="missing"}')).toBeGreaterThanOrEqual(held);
-    expect(grown('kvorum_controller_ring_writes_total{result="swapped"}')).toBeGreaterThan(1);
+    expect(grown('kvorum_controller_ring_writes_total{result="success"}')).toBeGreaterThan(1);
     expect(grown('kvorum_cluster_ring_version')).toBeGreaterThan(1);
     expect(after.get('kvorum_cluster_replicas_missing')).toBe(0);
-    expect(after.get('kvorum_cluster_repair_seconds_left')).toBe(0);
+    expect(after.get('kvorum_cluster_repair_remaining_seconds')).toBe(0);
     expect(after.get('kvorum_cluster_worker_heartbeat_age_seconds{worker="worker-4"}')).toBeGreaterThan(3);
     const others = await workers();
-    expect(over(others, 'kvorum_copy_bytes_total{direction="received"}')).toBeGreaterThan(0);
-    expect(over(others, 'kvorum_copies_total{result="taken_over"}')).toBeGreaterThan(0);
+    expect(over(others, 'kvorum_snapshot_transfer_bytes_total{direction="received"}')).toBeGreaterThan(0);
+    expect(over(others, 'kvorum_snapshot_transfers_total{result="installed"}')).toBeGreaterThan(0);
     expect(over(others, 'kvorum_peer_connected{peer="worker-4"}')).toBe(0);
     expect(over(others, 'kvorum_epochs_served_total')).toBeGreaterThan(partitions);
   });

@@ -26,14 +26,15 @@ const rules = shortened(rulesOf(alertGroups), 60, 10);
  * value.
  */
 const emptyInHealth: Record<string, string> = {
-  kvorum_controller_failover_seconds: 'quantiles of failovers, of which there are none',
-  kvorum_controller_ring_write_seconds: 'time of changes of the ring document, of which there are none',
-  kvorum_cluster_repair_seconds_left: 'an estimate may be open for moments',
+  kvorum_controller_failover_duration_seconds: 'quantiles of failovers, of which there are none',
+  kvorum_controller_ring_write_duration_seconds:
+    'time of changes of the ring document, of which there are none',
+  kvorum_cluster_repair_remaining_seconds: 'an estimate may be open for moments',
 };
 
 /** Alerts that may legitimately fire when other tests slow down the host. */
 const ofSlowMachines = [
-  'KvorumSlowQuorum',
+  'KvorumHighWriteLatency',
   'KvorumSlowDisk',
   'KvorumEventLoopLagging',
   'KvorumReplicaLagging',
@@ -170,15 +171,15 @@ describeWith('prometheus', 'small disks')('a cluster with faults', () => {
       expect(down.annotations.summary).toBe('Worker worker-2 of local/kvorum is down');
       await prometheus.fires('KvorumUnderReplicated');
       await prometheus.fires('KvorumNotScraped');
-      expect((await prometheus.firing()).map(({ name }) => name)).not.toContain('KvorumWithoutQuorum');
+      expect((await prometheus.firing()).map(({ name }) => name)).not.toContain('KvorumQuorumLost');
       signal([second], 'SIGSTOP');
-      const lost = await prometheus.fires('KvorumWithoutQuorum');
+      const lost = await prometheus.fires('KvorumQuorumLost');
       expect(lost.annotations.description).toMatch(/^[1-9]\d* partitions have too few of their workers/);
     } finally {
       signal([first, second], 'SIGCONT');
     }
     await prometheus.clears(
-      'KvorumWithoutQuorum',
+      'KvorumQuorumLost',
       'KvorumWorkerDown',
       'KvorumNotScraped',
       'KvorumUnderReplicated',
@@ -198,14 +199,14 @@ describeWith('prometheus', 'small disks')('a cluster with faults', () => {
 
   it('fires and clears the alert for high write latency', async () => {
     await cluster.fullyReplicated();
-    await prometheus.clears('KvorumSlowQuorum');
+    await prometheus.clears('KvorumHighWriteLatency');
     const backups = await Promise.all(['worker-2', 'worker-3', 'worker-4'].map((id) => cluster.pidOf(id)));
     const own = await keysOf('worker-1');
     load.aimAt({ urls: [cluster.workerUrl(0)], keys: own });
     let over = false;
     const faltering = falter(backups, () => over);
     try {
-      const slow = await prometheus.fires('KvorumSlowQuorum');
+      const slow = await prometheus.fires('KvorumHighWriteLatency');
       expect(slow.annotations.description).toMatch(
         /^One write in a hundred takes longer than [5-9]\d\dms|[1-9]/,
       );
@@ -214,7 +215,7 @@ describeWith('prometheus', 'small disks')('a cluster with faults', () => {
       await faltering;
       load.aimAt({ urls, keys });
     }
-    await prometheus.clears('KvorumSlowQuorum');
+    await prometheus.clears('KvorumHighWriteLatency');
   });
 
   it('fires and clears the alert for a nearly full disk', async () => {

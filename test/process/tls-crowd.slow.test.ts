@@ -74,6 +74,6 @@ async function keyOf(primary: string): Promise<string> {
 async function counted(): Promise<{ ringVersion: number; readsWithoutLease: number }> {
   const { ringVersion } = await cluster.status();
   const [, withoutLease = 0] =
-    /^kvorum_reads_total\{path="round"\} (\d+)/m.exec(await textOf('/metrics')) ?? [];
+    /^kvorum_reads_total\{path="quorum"\} (\d+)/m.exec(await textOf('/metrics')) ?? [];
   return { ringVersion, readsWithoutLease: Number(withoutLease) };
 }

@@ -54,8 +54,8 @@ async function spent(): Promise<Spent> {
     };
     sums.entries += value('kvorum_log_commit_entries_sum');
     sums.commits += value('kvorum_log_commit_entries_count');
-    sums.syncs += value('kvorum_log_fsync_seconds_count');
-    sums.streamBytes += value('kvorum_stream_bytes_total{direction="sent"}');
+    sums.syncs += value('kvorum_log_fsync_duration_seconds_count');
+    sums.streamBytes += value('kvorum_peer_bytes_total{direction="sent"}');
     const stat = await readFile(`/proc/${pid}/stat`, 'utf8');
     const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
     // utime and stime, in clock ticks of 10 ms.

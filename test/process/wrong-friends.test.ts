@@ -26,8 +26,8 @@ it('rejects destructive messages from a non-member that has the cluster key', as
   const { spoke, answered } = await attack(running, { KVORUM_CLUSTER_KEY_FILE: keyFileOf(running) });
   expect([spoke, answered > 0]).toEqual([12, true]);
   const metrics = await (await fetch(`${running.workerUrl(0)}/metrics`)).text();
-  expect(metrics).toMatch(/kvorum_not_followed_total\{[^}]*reason="stranger"[^}]*\} 2/);
-  expect(metrics).toMatch(/kvorum_not_followed_total\{[^}]*reason="impossible_epoch"[^}]*\} 1/);
+  expect(metrics).toMatch(/kvorum_peer_messages_rejected_total\{[^}]*reason="non_member"[^}]*\} 2/);
+  expect(metrics).toMatch(/kvorum_peer_messages_rejected_total\{[^}]*reason="epoch_out_of_range"[^}]*\} 1/);
 
   // Verifies that a failover still works, which requires a new epoch and the votes of the remaining workers.
   process.kill(before.workers[0]?.pid ?? 0, 'SIGKILL');

@@ -2,16 +2,16 @@
 groups:
   - name: kvorum-availability
     rules:
-      - alert: KvorumWithoutQuorum
+      - alert: KvorumQuorumLost
         expr: |-
           max by (namespace, cluster) (kvorum_cluster_partitions{cluster!="",state="without_quorum"}) > 0
         for: 30s
         labels:
           severity: critical
         annotations:
-          summary: Some keys of {{ $labels.namespace }}/{{ $labels.cluster }} can be neither read nor written
-          description: "{{ $value }} partitions have too few of their workers, or none that may lead them. Nothing is lost by waiting; delete no volume."
-          runbook_url: docs/runbooks/KvorumWithoutQuorum.md
+          summary: Partitions of {{ $labels.namespace }}/{{ $labels.cluster }} have no quorum
+          description: "{{ $value }} partitions cannot be read or written because too few of their workers are up or no replica is eligible as primary. Waiting loses no data. Do not delete any volume."
+          runbook_url: docs/runbooks/KvorumQuorumLost.md
       - alert: KvorumRequestsFailing
         expr: |-
           sum by (namespace, cluster) (rate(kvorum_requests_total{cluster!="",code=~"5.."}[5m])) / sum by (namespace, cluster) (rate(kvorum_requests_total{cluster!=""}[5m])) > 0.01
@@ -19,8 +19,8 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: Requests to {{ $labels.namespace }}/{{ $labels.cluster }} fail
-          description: "{{ $value | humanizePercentage }} of the requests are answered by 5xx."
+          summary: Requests to {{ $labels.namespace }}/{{ $labels.cluster }} are failing
+          description: "{{ $value | humanizePercentage }} of requests fail with a 5xx status."
           runbook_url: docs/runbooks/KvorumRequestsFailing.md
       - alert: KvorumWorkerDown
         expr: |-
@@ -29,8 +29,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: Worker {{ $labels.worker }} of {{ $labels.namespace }}/{{ $labels.cluster }} is down
-          description: Nothing was heard of it for {{ $value | humanizeDuration }}. Its keys are served by others, with a copy fewer until it returns or is replaced.
+          summary: Worker {{ $labels.worker }} in {{ $labels.namespace }}/{{ $labels.cluster }} is down
+          description: The last heartbeat was {{ $value | humanizeDuration }} ago. Its partitions have one replica fewer until it recovers or is replaced.
           runbook_url: docs/runbooks/KvorumWorkerDown.md
       - alert: KvorumWorkerRestarts
         expr: |-
@@ -38,8 +38,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: Worker {{ $labels.instance }} of {{ $labels.namespace }}/{{ $labels.cluster }} restarts again and again
-          description: It was started anew {{ $value }} times within 30 minutes. What it wrote before it ended says why.
+          summary: Worker {{ $labels.instance }} in {{ $labels.namespace }}/{{ $labels.cluster }} is restarting repeatedly
+          description: The worker restarted {{ $value }} times in 30 minutes. Check the log of its previous process.
           runbook_url: docs/runbooks/KvorumWorkerRestarts.md
       - alert: KvorumPeerUnreachable
         expr: |-
@@ -48,8 +48,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.instance }} of {{ $labels.namespace }}/{{ $labels.cluster }} does not reach {{ $labels.peer }}"
-          description: "The controller hears of {{ $labels.peer }}, but these two have no stream: the network keeps them apart."
+          summary: "{{ $labels.instance }} in {{ $labels.namespace }}/{{ $labels.cluster }} cannot reach {{ $labels.peer }}"
+          description: The controller receives heartbeats from {{ $labels.peer }}, but the two workers are not connected. This indicates a network partition.
           runbook_url: docs/runbooks/KvorumPeerUnreachable.md
       - alert: KvorumNotScraped
         expr: |-
@@ -58,19 +58,19 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: No metrics from {{ $labels.instance }} of {{ $labels.namespace }}/{{ $labels.cluster }}
-          description: "This {{ $labels.component }} does not answer Prometheus: it is down, it hangs, or the network keeps them apart."
+          summary: Prometheus cannot scrape {{ $labels.instance }} in {{ $labels.namespace }}/{{ $labels.cluster }}
+          description: This {{ $labels.component }} is down, unresponsive or unreachable from Prometheus.
           runbook_url: docs/runbooks/KvorumNotScraped.md
-      - alert: KvorumAbsent
+      - alert: KvorumMetricsAbsent
         expr: |-
           absent(up{cluster!=""})
         for: 5m
         labels:
           severity: critical
         annotations:
-          summary: Prometheus finds no process of Kvorum
-          description: Either all of it is gone, or Prometheus no longer finds it. No other alert of Kvorum can fire meanwhile.
-          runbook_url: docs/runbooks/KvorumAbsent.md
+          summary: Prometheus has no Kvorum targets
+          description: Either all Kvorum processes are gone or service discovery is broken. No other Kvorum alert can fire.
+          runbook_url: docs/runbooks/KvorumMetricsAbsent.md
   - name: kvorum-durability
     rules:
       - alert: KvorumUnderReplicated
@@ -80,28 +80,28 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: Keys of {{ $labels.namespace }}/{{ $labels.cluster }} have too few copies
-          description: "{{ $value }} partitions are served, but would not survive the next loss of a worker as they should."
+          summary: Partitions of {{ $labels.namespace }}/{{ $labels.cluster }} are under-replicated
+          description: "{{ $value }} partitions have fewer in-sync replicas than configured. Another worker failure may make them unavailable."
           runbook_url: docs/runbooks/KvorumUnderReplicated.md
-      - alert: KvorumFewCopies
+      - alert: KvorumLowReplicationFactor
         expr: |-
-          max by (namespace, cluster) (kvorum_cluster_partitions_few_copies{cluster!=""}) > 0
+          max by (namespace, cluster) (kvorum_cluster_partitions_low_replication_factor{cluster!=""}) > 0
         for: 15m
         labels:
           severity: warning
         annotations:
-          summary: Keys of {{ $labels.namespace }}/{{ $labels.cluster }} have fewer than three copies
-          description: "{{ $value }} partitions are kept by one or two workers: the loss of one costs their data, or all writes to them."
-          runbook_url: docs/runbooks/KvorumFewCopies.md
+          summary: Partitions of {{ $labels.namespace }}/{{ $labels.cluster }} have fewer than three replicas
+          description: "{{ $value }} partitions have only one or two replicas. Losing one worker loses their data or blocks writes to them."
+          runbook_url: docs/runbooks/KvorumLowReplicationFactor.md
       - alert: KvorumRepairStalled
         expr: |-
-          max by (namespace, cluster) (kvorum_cluster_replicas_missing{cluster!=""}) + max by (namespace, cluster) (kvorum_cluster_replicas_misplaced{cluster!=""}) > 0 and sum by (namespace, cluster) (increase(kvorum_copy_bytes_total{cluster!="",direction="received"}[15m])) + sum by (namespace, cluster) (increase(kvorum_catch_up_bytes_total{cluster!="",direction="received"}[15m])) == 0
+          max by (namespace, cluster) (kvorum_cluster_replicas_missing{cluster!=""}) + max by (namespace, cluster) (kvorum_cluster_replicas_misplaced{cluster!=""}) > 0 and sum by (namespace, cluster) (increase(kvorum_snapshot_transfer_bytes_total{cluster!="",direction="received"}[15m])) + sum by (namespace, cluster) (increase(kvorum_catch_up_bytes_total{cluster!="",direction="received"}[15m])) == 0
         for: 15m
         labels:
           severity: warning
         annotations:
-          summary: Repair of {{ $labels.namespace }}/{{ $labels.cluster }} stands still
-          description: "{{ $value }} replicas are to be made or moved, but nothing was copied for 15 minutes."
+          summary: Replica repair in {{ $labels.namespace }}/{{ $labels.cluster }} has stalled
+          description: "{{ $value }} replicas must be rebuilt or moved, but no data was transferred in the last 15 minutes."
           runbook_url: docs/runbooks/KvorumRepairStalled.md
       - alert: KvorumReplicaLagging
         expr: |-
@@ -110,107 +110,107 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: A replica does not keep up with {{ $labels.instance }} of {{ $labels.namespace }}/{{ $labels.cluster }}
-          description: "The slowest replica of a partition has been behind for {{ $value | humanizeDuration }}: what was written since lies on a bare majority of disks."
+          summary: A follower of {{ $labels.instance }} in {{ $labels.namespace }}/{{ $labels.cluster }} is lagging
+          description: The slowest replica of a partition has been behind for {{ $value | humanizeDuration }}. Newer writes are stored on only a bare majority of replicas.
           runbook_url: docs/runbooks/KvorumReplicaLagging.md
-      - alert: KvorumDamageFound
+      - alert: KvorumCorruptionDetected
         expr: |-
-          increase(kvorum_scrub_damage_total{cluster!=""}[1h]) > 0
+          increase(kvorum_scrub_corruptions_total{cluster!=""}[1h]) > 0
         labels:
           severity: warning
         annotations:
-          summary: Damaged data on {{ $labels.instance }} of {{ $labels.namespace }}/{{ $labels.cluster }}
-          description: "Damage was found in its table ({{ $value | humanize }} times within an hour): its disk or memory is not to be trusted."
-          runbook_url: docs/runbooks/KvorumDamageFound.md
-      - alert: KvorumDamageUnrepaired
+          summary: Data corruption detected on {{ $labels.instance }} in {{ $labels.namespace }}/{{ $labels.cluster }}
+          description: "Corruptions detected in the table in the last hour: {{ $value | humanize }}. The disk or memory of this host may be faulty."
+          runbook_url: docs/runbooks/KvorumCorruptionDetected.md
+      - alert: KvorumCorruptionUnrepaired
         expr: |-
-          max by (namespace, cluster) (kvorum_cluster_damaged_replicas{cluster!=""}) > 0
+          max by (namespace, cluster) (kvorum_cluster_corrupt_replicas{cluster!=""}) > 0
         for: 30m
         labels:
           severity: critical
         annotations:
-          summary: Damaged replicas of {{ $labels.namespace }}/{{ $labels.cluster }} are not repaired
-          description: "{{ $value }} replicas are damaged, and no sound one gave them a copy."
-          runbook_url: docs/runbooks/KvorumDamageUnrepaired.md
-      - alert: KvorumStoreKept
+          summary: Corrupt replicas of {{ $labels.namespace }}/{{ $labels.cluster }} have not been repaired
+          description: "{{ $value }} replicas are corrupt and have not been rebuilt from an intact replica."
+          runbook_url: docs/runbooks/KvorumCorruptionUnrepaired.md
+      - alert: KvorumQuarantinedDataNeedsReview
         expr: |-
-          kvorum_put_aside_bytes{cluster!="",kind="kept"} > 0
+          kvorum_quarantined_bytes{cluster!="",kind="retained"} > 0
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.instance }} of {{ $labels.namespace }}/{{ $labels.cluster }} keeps a store that may be the only copy of something"
-          description: "{{ $value | humanize1024 }}B were put aside and are never deleted by the program: committed writes that the others lack, or another cluster’s."
-          runbook_url: docs/runbooks/KvorumStoreKept.md
+          summary: Quarantined data on {{ $labels.instance }} in {{ $labels.namespace }}/{{ $labels.cluster }} needs review
+          description: "{{ $value | humanize1024 }}B of quarantined data may contain committed writes that no other replica has, or data of another cluster. It is never deleted automatically."
+          runbook_url: docs/runbooks/KvorumQuarantinedDataNeedsReview.md
       - alert: KvorumScrubOverdue
         expr: |-
-          time() - process_start_time_seconds{cluster!="",component="worker"} > 14 * 86400 unless kvorum_scrub_last_round_timestamp_seconds{cluster!=""} > time() - 14 * 86400
+          time() - process_start_time_seconds{cluster!="",component="worker"} > 14 * 86400 unless kvorum_scrub_last_pass_timestamp_seconds{cluster!=""} > time() - 14 * 86400
         for: 1h
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.instance }} of {{ $labels.namespace }}/{{ $labels.cluster }} has not looked for damage for two weeks"
-          description: It has been running for {{ $value | humanizeDuration }}; its last look through all checksums ended more than 14 days ago, or never.
+          summary: The scrub of {{ $labels.instance }} in {{ $labels.namespace }}/{{ $labels.cluster }} is overdue
+          description: The worker has been running for {{ $value | humanizeDuration }} and has not completed a scrub in the last 14 days.
           runbook_url: docs/runbooks/KvorumScrubOverdue.md
-      - alert: KvorumBackupLate
+      - alert: KvorumBackupOverdue
         expr: |-
-          max by (namespace, cluster) (kvorum_backup_late_seconds{cluster!=""}) > 0
+          max by (namespace, cluster) (kvorum_backup_overdue_seconds{cluster!=""}) > 0
         for: 5m
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.namespace }}/{{ $labels.cluster }} has no new backup"
-          description: "The next good backup has been late for {{ $value | humanizeDuration }}: what was written since the last one is in none."
-          runbook_url: docs/runbooks/KvorumBackupLate.md
-      - alert: KvorumBackupLogBehind
+          summary: The backup of {{ $labels.namespace }}/{{ $labels.cluster }} is overdue
+          description: The next successful backup is overdue by {{ $value | humanizeDuration }}.
+          runbook_url: docs/runbooks/KvorumBackupOverdue.md
+      - alert: KvorumLogArchiveLagging
         expr: |-
-          max by (namespace, cluster) (kvorum_backup_log_lag_seconds{cluster!=""}) > max by (namespace, cluster) (kvorum_backup_recovery_point_objective_seconds{cluster!=""}) + 15
+          max by (namespace, cluster) (kvorum_log_archive_lag_seconds{cluster!=""}) > max by (namespace, cluster) (kvorum_backup_recovery_point_objective_seconds{cluster!=""}) + 15
         for: 1m
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.namespace }}/{{ $labels.cluster }} misses its recovery point objective"
+          summary: "{{ $labels.namespace }}/{{ $labels.cluster }} is missing its recovery point objective"
           description: The latest restore point is {{ $value | humanizeDuration }} old. Later writes would be lost if all disks failed.
-          runbook_url: docs/runbooks/KvorumBackupLogBehind.md
+          runbook_url: docs/runbooks/KvorumLogArchiveLagging.md
       - alert: KvorumBackupFailed
         expr: |-
           max by (namespace, cluster) (kvorum_backup_last_failed{cluster!=""}) == 1
         labels:
           severity: warning
         annotations:
-          summary: A backup of {{ $labels.namespace }}/{{ $labels.cluster }} has failed
-          description: The controller’s log and its list of backups say why. The next one begins anew.
+          summary: The last backup of {{ $labels.namespace }}/{{ $labels.cluster }} failed
+          description: See the controller log and the list of backups for the reason. The next backup starts from the beginning.
           runbook_url: docs/runbooks/KvorumBackupFailed.md
       - alert: KvorumBackupUntested
         expr: |-
-          max by (namespace, cluster) (kvorum_backup_test_restore_late_seconds{cluster!=""}) > 0
+          max by (namespace, cluster) (kvorum_backup_test_restore_overdue_seconds{cluster!=""}) > 0
         for: 5m
         labels:
           severity: warning
         annotations:
-          summary: Nobody knows whether backups of {{ $labels.namespace }}/{{ $labels.cluster }} can be restored
-          description: "A test restore should have succeeded {{ $value | humanizeDuration }} ago: the schedule’s status says what is wrong."
+          summary: The test restore of {{ $labels.namespace }}/{{ $labels.cluster }} is overdue
+          description: A successful test restore is overdue by {{ $value | humanizeDuration }}. See the status of the KvorumBackupSchedule for the reason.
           runbook_url: docs/runbooks/KvorumBackupUntested.md
   - name: kvorum-latency
     rules:
-      - alert: KvorumSlowQuorum
+      - alert: KvorumHighWriteLatency
         expr: |-
-          histogram_quantile(0.99, sum by (namespace, cluster, le) (rate(kvorum_quorum_write_seconds_bucket{cluster!=""}[5m]))) > 0.5
+          histogram_quantile(0.99, sum by (namespace, cluster, le) (rate(kvorum_quorum_write_duration_seconds_bucket{cluster!=""}[5m]))) > 0.5
         for: 5m
         labels:
           severity: critical
         annotations:
-          summary: Writes to {{ $labels.namespace }}/{{ $labels.cluster }} are slow
-          description: One write in a hundred takes longer than {{ $value | humanizeDuration }} to be durable on a quorum.
-          runbook_url: docs/runbooks/KvorumSlowQuorum.md
+          summary: Write latency of {{ $labels.namespace }}/{{ $labels.cluster }} is high
+          description: The p99 time until a write is durable on a quorum is {{ $value | humanizeDuration }}.
+          runbook_url: docs/runbooks/KvorumHighWriteLatency.md
       - alert: KvorumSlowDisk
         expr: |-
-          histogram_quantile(0.99, sum by (namespace, cluster, instance, le) (rate(kvorum_log_fsync_seconds_bucket{cluster!=""}[5m]))) > 0.1
+          histogram_quantile(0.99, sum by (namespace, cluster, instance, le) (rate(kvorum_log_fsync_duration_seconds_bucket{cluster!=""}[5m]))) > 0.1
         for: 10m
         labels:
           severity: warning
         annotations:
-          summary: The disk of {{ $labels.instance }} of {{ $labels.namespace }}/{{ $labels.cluster }} is slow
-          description: One commit in a hundred takes longer than {{ $value | humanizeDuration }} to be on the disk.
+          summary: The disk of {{ $labels.instance }} in {{ $labels.namespace }}/{{ $labels.cluster }} is slow
+          description: The p99 log commit latency, including fsync, is {{ $value | humanizeDuration }}.
           runbook_url: docs/runbooks/KvorumSlowDisk.md
       - alert: KvorumApplyLagging
         expr: |-
@@ -219,8 +219,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: The table of {{ $labels.instance }} of {{ $labels.namespace }}/{{ $labels.cluster }} is far behind its log
-          description: "{{ $value | humanize }} committed entries wait to be applied; at 120,000 writes are refused."
+          summary: "{{ $labels.instance }} in {{ $labels.namespace }}/{{ $labels.cluster }} is slow to apply committed entries"
+          description: "{{ $value | humanize }} committed entries have not been applied to the table. Writes are rejected at 120,000."
           runbook_url: docs/runbooks/KvorumApplyLagging.md
       - alert: KvorumCheckpointLagging
         expr: |-
@@ -229,8 +229,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: Checkpoints of {{ $labels.instance }} of {{ $labels.namespace }}/{{ $labels.cluster }} do not keep up
-          description: Its file {{ $labels.file }} has grown to {{ $value | humanize1024 }}B.
+          summary: Checkpoints on {{ $labels.instance }} in {{ $labels.namespace }}/{{ $labels.cluster }} are falling behind
+          description: The file {{ $labels.file }} has grown to {{ $value | humanize1024 }}B.
           runbook_url: docs/runbooks/KvorumCheckpointLagging.md
       - alert: KvorumOverloaded
         expr: |-
@@ -239,8 +239,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.instance }} of {{ $labels.namespace }}/{{ $labels.cluster }} refuses requests"
-          description: "{{ $value | humanize }} requests a second are answered by 429: more arrive than it can finish."
+          summary: "{{ $labels.instance }} in {{ $labels.namespace }}/{{ $labels.cluster }} is overloaded"
+          description: The worker rejects {{ $value | humanize }} requests per second with status 429 because too many are in flight.
           runbook_url: docs/runbooks/KvorumOverloaded.md
       - alert: KvorumEventLoopLagging
         expr: |-
@@ -249,8 +249,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.instance }} of {{ $labels.namespace }}/{{ $labels.cluster }} stands still at times"
-          description: One timer in a hundred runs late by {{ $value | humanizeDuration }} or more; at 1.5 s others take it for dead.
+          summary: The event loop of {{ $labels.instance }} in {{ $labels.namespace }}/{{ $labels.cluster }} is lagging
+          description: The p99 event loop delay is {{ $value | humanizeDuration }}. A pause of 1.5 s can trigger a failover.
           runbook_url: docs/runbooks/KvorumEventLoopLagging.md
       - alert: KvorumClockJumps
         expr: |-
@@ -258,8 +258,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: The clock of {{ $labels.instance }} of {{ $labels.namespace }}/{{ $labels.cluster }} jumps
-          description: "It dropped all its leases {{ $value | humanize }} times within an hour: the machine was suspended, or its clock was set."
+          summary: The clock of {{ $labels.instance }} in {{ $labels.namespace }}/{{ $labels.cluster }} jumped
+          description: The worker dropped its read leases {{ $value | humanize }} times in the last hour because the host was suspended or its clock was adjusted.
           runbook_url: docs/runbooks/KvorumClockJumps.md
   - name: kvorum-resources
     rules:
@@ -270,8 +270,8 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: The disk of {{ $labels.instance }} of {{ $labels.namespace }}/{{ $labels.cluster }} is full
-          description: It refuses new values (507), takes deletions, serves reads, and hands its primaries over.
+          summary: The disk of {{ $labels.instance }} in {{ $labels.namespace }}/{{ $labels.cluster }} is full
+          description: The worker rejects new values with status 507 and hands over its primaries. Reads and deletions still succeed.
           runbook_url: docs/runbooks/KvorumDiskFull.md
       - alert: KvorumDiskNearlyFull
         expr: |-
@@ -280,29 +280,29 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: The disk of {{ $labels.instance }} of {{ $labels.namespace }}/{{ $labels.cluster }} is nearly full
-          description: "{{ $value | humanizePercentage }} of it is left. When nothing is left, new values are refused."
+          summary: The disk of {{ $labels.instance }} in {{ $labels.namespace }}/{{ $labels.cluster }} is nearly full
+          description: "{{ $value | humanizePercentage }} of the disk is free. New values are rejected when it is full."
           runbook_url: docs/runbooks/KvorumDiskNearlyFull.md
-      - alert: KvorumDiskFillsSoon
+      - alert: KvorumDiskFillingUp
         expr: |-
           predict_linear(kvorum_disk_free_bytes{cluster!=""}[6h], 4 * 86400) < 0 and kvorum_disk_free_bytes{cluster!=""} / kvorum_disk_size_bytes{cluster!=""} < 0.5
         for: 1h
         labels:
           severity: warning
         annotations:
-          summary: The disk of {{ $labels.instance }} of {{ $labels.namespace }}/{{ $labels.cluster }} will be full within days
-          description: If it goes on growing as during the last 6 hours, it will be full within 4 days.
-          runbook_url: docs/runbooks/KvorumDiskFillsSoon.md
-      - alert: KvorumCertificateEnds
+          summary: The disk of {{ $labels.instance }} in {{ $labels.namespace }}/{{ $labels.cluster }} is filling up
+          description: At the growth rate of the last 6 hours, the disk will be full within 4 days.
+          runbook_url: docs/runbooks/KvorumDiskFillingUp.md
+      - alert: KvorumCertificateExpiringSoon
         expr: |-
-          0 < kvorum_certificate_end_timestamp_seconds{cluster!=""} < time() + 30 * 86400
+          0 < kvorum_certificate_expiration_timestamp_seconds{cluster!=""} < time() + 30 * 86400
         for: 1h
         labels:
           severity: warning
         annotations:
-          summary: The certificate of {{ $labels.instance }} of {{ $labels.namespace }}/{{ $labels.cluster }} ends soon
-          description: It should have been renewed by now. Once it has ended, no client connects by TLS.
-          runbook_url: docs/runbooks/KvorumCertificateEnds.md
+          summary: The certificate of {{ $labels.instance }} in {{ $labels.namespace }}/{{ $labels.cluster }} expires soon
+          description: The certificate expires within 30 days and has not been renewed. TLS clients cannot connect after it expires.
+          runbook_url: docs/runbooks/KvorumCertificateExpiringSoon.md
       - alert: KvorumConfigurationRejected
         expr: |-
           kvorum_configuration_rejected{cluster!=""} == 1
@@ -310,19 +310,19 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.instance }} of {{ $labels.namespace }}/{{ $labels.cluster }} rejects its {{ $labels.kind }}"
-          description: The intended configuration is not in effect. The log of the worker gives the reason.
+          summary: "{{ $labels.instance }} in {{ $labels.namespace }}/{{ $labels.cluster }} rejects its {{ $labels.kind }}"
+          description: The intended configuration is not in effect. See the worker log for the reason.
           runbook_url: docs/runbooks/KvorumConfigurationRejected.md
-      - alert: KvorumFileDescriptors
+      - alert: KvorumFileDescriptorsNearLimit
         expr: |-
           process_open_fds{cluster!=""} / process_max_fds{cluster!=""} > 0.8
         for: 10m
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.instance }} of {{ $labels.namespace }}/{{ $labels.cluster }} runs out of file descriptors"
-          description: "{{ $value | humanizePercentage }} of those it may have are open. Each connection takes one."
-          runbook_url: docs/runbooks/KvorumFileDescriptors.md
+          summary: "{{ $labels.instance }} in {{ $labels.namespace }}/{{ $labels.cluster }} is running out of file descriptors"
+          description: "{{ $value | humanizePercentage }} of the file descriptor limit is in use. Each connection uses one."
+          runbook_url: docs/runbooks/KvorumFileDescriptorsNearLimit.md
   - name: kvorum-control
     rules:
       - alert: KvorumControllerDown
@@ -332,8 +332,8 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: No controller of {{ $labels.namespace }}/{{ $labels.cluster }} leads
-          description: "{{ $value }} workers answer and serve their keys, but the next loss of a worker would not be repaired."
+          summary: "{{ $labels.namespace }}/{{ $labels.cluster }} has no active controller"
+          description: "{{ $value }} workers are still serving requests, but a worker failure would not trigger a failover."
           runbook_url: docs/runbooks/KvorumControllerDown.md
       - alert: KvorumControllerHalted
         expr: |-
@@ -342,36 +342,36 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: The controller of {{ $labels.namespace }}/{{ $labels.cluster }} waits for a person
-          description: It changes nothing any more, failovers included. Its status and its log say what it found.
+          summary: The controller of {{ $labels.namespace }}/{{ $labels.cluster }} has halted
+          description: The controller makes no changes, including failovers, until an administrator intervenes. Its status and log report the reason.
           runbook_url: docs/runbooks/KvorumControllerHalted.md
-      - alert: KvorumSeveralControllers
+      - alert: KvorumMultipleActiveControllers
         expr: |-
           sum by (namespace, cluster) (kvorum_controller_leader{cluster!=""}) > 1
         for: 2m
         labels:
           severity: warning
         annotations:
-          summary: Several controllers of {{ $labels.namespace }}/{{ $labels.cluster }} lead at once
-          description: "{{ $value }} take themselves for the leader. They slow each other down, and can do no other harm."
-          runbook_url: docs/runbooks/KvorumSeveralControllers.md
-      - alert: KvorumWorkersLostOften
+          summary: "{{ $labels.namespace }}/{{ $labels.cluster }} has multiple active controllers"
+          description: "{{ $value }} controllers report that they are the leader. Data is safe, but their conflicts slow down recovery."
+          runbook_url: docs/runbooks/KvorumMultipleActiveControllers.md
+      - alert: KvorumWorkersFlapping
         expr: |-
-          sum by (namespace, cluster) (increase(kvorum_controller_workers_lost_total{cluster!=""}[1h])) > 4
+          sum by (namespace, cluster) (increase(kvorum_controller_workers_declared_dead_total{cluster!=""}[1h])) > 4
         labels:
           severity: warning
         annotations:
-          summary: Workers of {{ $labels.namespace }}/{{ $labels.cluster }} are lost again and again
-          description: Workers were declared dead {{ $value | humanize }} times within an hour.
-          runbook_url: docs/runbooks/KvorumWorkersLostOften.md
+          summary: Workers of {{ $labels.namespace }}/{{ $labels.cluster }} are flapping
+          description: Workers were declared dead {{ $value | humanize }} times in the last hour.
+          runbook_url: docs/runbooks/KvorumWorkersFlapping.md
       - alert: KvorumFailoverSlow
         expr: |-
-          histogram_quantile(0.9, sum by (namespace, cluster, le) (rate(kvorum_controller_failover_seconds_bucket{cluster!=""}[30m]))) > 10
+          histogram_quantile(0.9, sum by (namespace, cluster, le) (rate(kvorum_controller_failover_duration_seconds_bucket{cluster!=""}[30m]))) > 10
         labels:
           severity: warning
         annotations:
-          summary: Failovers of {{ $labels.namespace }}/{{ $labels.cluster }} are slow
-          description: One failed-over partition in ten was without a primary for more than {{ $value | humanizeDuration }}.
+          summary: Failovers in {{ $labels.namespace }}/{{ $labels.cluster }} are slow
+          description: The p90 failover duration over the last 30 minutes is {{ $value | humanizeDuration }}.
           runbook_url: docs/runbooks/KvorumFailoverSlow.md
       - alert: KvorumReconfigurationsFailing
         expr: |-
@@ -380,19 +380,19 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: Reconfigurations of {{ $labels.namespace }}/{{ $labels.cluster }} fail
-          description: "{{ $value | humanize }} of them failed within 5 minutes; each is tried again."
+          summary: Reconfigurations in {{ $labels.namespace }}/{{ $labels.cluster }} are failing
+          description: "{{ $value | humanize }} partition reconfigurations failed in the last 5 minutes. They are retried."
           runbook_url: docs/runbooks/KvorumReconfigurationsFailing.md
-      - alert: KvorumRingBehind
+      - alert: KvorumRingStale
         expr: |-
           kvorum_ring_version{cluster!=""} < on (namespace, cluster) group_left () max by (namespace, cluster) (kvorum_cluster_ring_version{cluster!=""} offset 2m)
         for: 5m
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.instance }} of {{ $labels.namespace }}/{{ $labels.cluster }} does not hear of new rings"
-          description: It knows version {{ $value }}, which was replaced more than 2 minutes ago.
-          runbook_url: docs/runbooks/KvorumRingBehind.md
+          summary: "{{ $labels.instance }} in {{ $labels.namespace }}/{{ $labels.cluster }} has a stale ring"
+          description: The worker has ring version {{ $value }}, which was superseded more than 2 minutes ago.
+          runbook_url: docs/runbooks/KvorumRingStale.md
       - alert: KvorumRingStoreFailing
         expr: |-
           sum by (namespace, cluster) (increase(kvorum_controller_ring_writes_total{cluster!="",result="unknown"}[5m])) > 0
@@ -400,8 +400,8 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: The controller of {{ $labels.namespace }}/{{ $labels.cluster }} cannot store its decisions
-          description: "{{ $value | humanize }} changes of the ring document got no answer within 5 minutes. Without one no failover succeeds."
+          summary: The controller of {{ $labels.namespace }}/{{ $labels.cluster }} cannot write the ring
+          description: "{{ $value | humanize }} ring writes had an unknown outcome in the last 5 minutes. Failover requires a ring write."
           runbook_url: docs/runbooks/KvorumRingStoreFailing.md
       - alert: KvorumReconcileFailing
         expr: |-
@@ -410,18 +410,18 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: The operator of {{ $labels.namespace }}/{{ $labels.cluster }} cannot do what is asked for
-          description: "{{ $value | humanize }} passes over its objects broke off within 5 minutes."
+          summary: The operator of {{ $labels.namespace }}/{{ $labels.cluster }} is failing to reconcile
+          description: "{{ $value | humanize }} reconciliations failed in the last 5 minutes."
           runbook_url: docs/runbooks/KvorumReconcileFailing.md
       - alert: KvorumApiServerFailing
         expr: |-
-          sum by (namespace, cluster) (increase(kvorum_controller_api_requests_total{cluster!="",result=~"refused|failed|unanswered"}[5m])) > 5
+          sum by (namespace, cluster) (increase(kvorum_controller_api_requests_total{cluster!="",result=~"rejected|failed|no_response"}[5m])) > 5
         for: 10m
         labels:
           severity: warning
         annotations:
-          summary: The API server fails the operator of {{ $labels.namespace }}/{{ $labels.cluster }}
-          description: "{{ $value | humanize }} requests were refused, failed or got no answer within 5 minutes."
+          summary: Kubernetes API requests of {{ $labels.namespace }}/{{ $labels.cluster }} are failing
+          description: "{{ $value | humanize }} requests were rejected, failed or received no response in the last 5 minutes."
           runbook_url: docs/runbooks/KvorumApiServerFailing.md
       - alert: KvorumRolloutStuck
         expr: |-
@@ -430,6 +430,6 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: A rollout of {{ $labels.namespace }}/{{ $labels.cluster }} does not come to its end
-          description: "{{ $value }} versions run side by side."
+          summary: The rollout of {{ $labels.namespace }}/{{ $labels.cluster }} is stuck
+          description: "{{ $value }} different versions have been running for more than an hour."
           runbook_url: docs/runbooks/KvorumRolloutStuck.md

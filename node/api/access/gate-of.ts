@@ -54,7 +54,7 @@ export function gateOf(settings: GateSettings, parts: GateParts): AccessGate {
   metrics.total(accessMetrics.wouldRefuse, () => [
     [{ reason: 'unauthenticated' }, gate.wouldRefuse.unauthenticated],
     [{ reason: 'forbidden' }, gate.wouldRefuse.forbidden],
-    [{ reason: 'limited' }, gate.wouldRefuse.limited],
+    [{ reason: 'rate_limited' }, gate.wouldRefuse.limited],
   ]);
   metrics.total(accessMetrics.auditLost, () => audit.lostTotal);
   metrics.total(accessMetrics.refusedDocuments, () => kept?.refused ?? 0);

@@ -45,7 +45,7 @@ export interface HttpServerOptions {
   /** Reports a request that was rejected without being executed. */
   refused(method: string, status: number): void;
   /** Reports that the connection limit caused an idle connection to be evicted or a new one to be dropped. */
-  crowded(what: 'ended' | 'refused'): void;
+  crowded(action: 'evicted' | 'rejected'): void;
 }
 
 const sweepMs = 250;
@@ -97,7 +97,7 @@ export class HttpServer {
     this.server = createServer({ allowHalfOpen: true, noDelay: true }, (socket) => this.accept(socket));
     this.server.maxConnections = options.bounds.connectionsMax + spareConnections;
     this.server.on('connection', () => (this.accepted += 1));
-    this.server.on('drop', () => options.crowded('refused'));
+    this.server.on('drop', () => options.crowded('rejected'));
     options.gate?.onChange(() => this.recheck());
   }
 
@@ -193,7 +193,7 @@ export class HttpServer {
     if (longest === null) return;
     longest.destroy();
     this.connections.delete(longest);
-    this.options.crowded('ended');
+    this.options.crowded('evicted');
   }
 
   private createContext(): ConnectionContext<Connection> {

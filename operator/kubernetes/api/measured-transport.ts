@@ -29,8 +29,8 @@ export class MeasuredTransport implements ApiTransport {
 }
 
 function resultOf(reply: ApiReply): string {
-  if (reply.type !== 'refused') return reply.type;
+  if (reply.type !== 'refused') return reply.type === 'done' ? 'success' : 'no_response';
   if (reply.status === 404) return 'not_found';
   if (reply.status === 409) return 'conflict';
-  return reply.status >= 500 ? 'failed' : 'refused';
+  return reply.status >= 500 ? 'failed' : 'rejected';
 }

@@ -242,8 +242,8 @@ describe('metrics', () => {
     expect(text).toContain('kvorum_requests_total{method="GET",code="404"} 1');
     expect(text).toContain('kvorum_requests_total{method="other",code="405"} 1');
     expect(text).toContain('kvorum_requests_total{method="DELETE",code="503"} 0');
-    expect(text).toContain('kvorum_request_seconds_count{method="PUT",class="2xx"} 2');
-    expect(text).toContain('kvorum_request_seconds_bucket{method="GET",class="4xx",le="+Inf"} 1');
+    expect(text).toContain('kvorum_request_duration_seconds_count{method="PUT",class="2xx"} 2');
+    expect(text).toContain('kvorum_request_duration_seconds_bucket{method="GET",class="4xx",le="+Inf"} 1');
     const again = await (await api.fetch('/metrics')).text();
     expect(again).toContain('kvorum_requests_total{method="PUT",code="201"} 1');
   });
@@ -258,6 +258,6 @@ describe('metrics', () => {
     const text = await metrics.text();
     expect(text).toContain('# TYPE kvorum_forwards_total counter\nkvorum_forwards_total 9');
     expect(text).toContain('kvorum_requests_in_flight 3');
-    expect(text).toContain('kvorum_forwards_broken_total 0');
+    expect(text).toContain('kvorum_forward_failures_total 0');
   });
 });

@@ -53,12 +53,12 @@ async function meet(first: { keys: ClusterKeys }, second: { keys: ClusterKeys })
     join(opens, accepts);
     const isMet = () => opens.inbox.connected.length > 0 && accepts.inbox.connected.length > 0;
     const refusals = [
-      'refused_total{reason="noKey"}',
+      'rejected_total{reason="no_cluster_key"}',
       'closed_total{reason="failed"}',
       'closed_total{reason="malformed"}',
     ];
     const refused = async () => {
-      const counts = await Promise.all(refusals.map((series) => accepts.count(`streams_${series}`)));
+      const counts = await Promise.all(refusals.map((series) => accepts.count(`peer_connections_${series}`)));
       return counts.reduce((sum, count) => sum + count);
     };
     await until('an outcome', async () => isMet() || (await refused()) > 2);
@@ -125,7 +125,7 @@ describe('a worker reveals nothing', () => {
   it('to a plaintext peer, even one that knows the cluster ID', async () => {
     const worker = await startWorker('b');
     expect(await responseTo(dialPlaintext, worker.port, 'c1')).toBe('');
-    expect(await worker.count('streams_refused_total{reason="noKey"}')).toBe(1);
+    expect(await worker.count('peer_connections_rejected_total{reason="no_cluster_key"}')).toBe(1);
     expect(worker.inbox.connected).toEqual([]);
   });
 

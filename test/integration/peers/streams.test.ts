@@ -32,7 +32,7 @@ describe('peer connections', () => {
     await until('messages', () => versionsFrom(a).length === 500 && versionsFrom(b).length === 500);
     expect(versionsFrom(b)).toEqual([...Array(500).keys()]);
     expect(versionsFrom(a)).toEqual([...Array(500).keys()].map((version) => version + 1_000));
-    expect(await a.count('streams_opened_total')).toBe(2);
+    expect(await a.count('peer_connections_opened_total')).toBe(2);
     expect(a.inbox.disconnected).toEqual([]);
   });
 
@@ -143,7 +143,7 @@ describe('peer connections', () => {
     }
     expect(a.inbox.disconnected).toEqual([]);
     await until('the end', () => a.inbox.disconnected.length === 1);
-    expect(await a.count('streams_closed_total{reason="queueFull"}')).toBe(1);
+    expect(await a.count('peer_connections_closed_total{reason="queue_full"}')).toBe(1);
     await until('the return', () => a.inbox.connected.length === 2);
     expect(b.inbox.messages).toEqual([]);
   });
@@ -160,7 +160,7 @@ describe('peer connections', () => {
     dial(b.port, preamble('stream'), framed(encode(helloCodec, helloOf({ id: 'a1' }))));
     await until('the silent one', () => b.inbox.connected.some(({ id }) => id === 'a1'));
     await until('its end', () => b.inbox.disconnected.includes('a1'));
-    expect(await b.count('streams_closed_total{reason="silent"}')).toBe(1);
+    expect(await b.count('peer_connections_closed_total{reason="idle_timeout"}')).toBe(1);
   });
 
   it('allow a controller a longer idle timeout, because it is busy right after startup', async () => {
@@ -172,7 +172,7 @@ describe('peer connections', () => {
     await until('the end of the worker', () => worker.inbox.disconnected.includes('a'));
     expect(worker.inbox.controllers).toEqual(['c']);
     await until('the end of the controller', () => worker.inbox.controllers.length === 0);
-    expect(await worker.count('streams_closed_total{reason="silent"}')).toBe(2);
+    expect(await worker.count('peer_connections_closed_total{reason="idle_timeout"}')).toBe(2);
   });
 });
 
@@ -182,16 +182,16 @@ describe('handshakes', () => {
     let answered = 0;
     socket.on('data', (chunk) => (answered += chunk.length));
     await new Promise((resolve) => socket.on('close', resolve));
-    expect(await worker.count(`streams_refused_total{reason="${reason}"}`)).toBe(1);
+    expect(await worker.count(`peer_connections_rejected_total{reason="${reason}"}`)).toBe(1);
     expect(answered).toBeGreaterThan(8);
   }
 
   it('reject an unexpected peer, count the reason, and send a response', async () => {
     const worker = await startWorker('m');
-    await refusedAs(worker, helloOf({ clusterId: 'c2' }), 'otherCluster');
-    await refusedAs(worker, helloOf({ id: 'm' }), 'sameId');
-    await refusedAs(worker, helloOf({ id: 'z' }), 'wrongDirection');
-    await refusedAs(worker, helloOf({ protocolVersion: protocolVersion + 1 }), 'otherVersion');
+    await refusedAs(worker, helloOf({ clusterId: 'c2' }), 'cluster_mismatch');
+    await refusedAs(worker, helloOf({ id: 'm' }), 'duplicate_id');
+    await refusedAs(worker, helloOf({ id: 'z' }), 'wrong_direction');
+    await refusedAs(worker, helloOf({ protocolVersion: protocolVersion + 1 }), 'version_mismatch');
     expect(worker.inbox.connected).toEqual([]);
   });
 
@@ -201,14 +201,14 @@ describe('handshakes', () => {
       dial(worker.port, preamble('stream'), framed(encode(helloCodec, helloOf(changes))));
     greet({ bootCount: 5, runId: 'five' });
     await until('the first', () => worker.inbox.connected.length === 1);
-    await refusedAs(worker, helloOf({ bootCount: 4, runId: 'four' }), 'olderRun');
+    await refusedAs(worker, helloOf({ bootCount: 4, runId: 'four' }), 'stale_boot');
     expect(worker.inbox.disconnected).toEqual([]);
     greet({ bootCount: 6, runId: 'six' });
     await until('the newer', () => worker.inbox.connected.length === 2);
     expect(worker.inbox.disconnected).toEqual(['a']);
     greet({ bootCount: 1, runId: 'other', storeId: 'new store' });
     await until('another store', () => worker.inbox.connected.length === 3);
-    expect(await worker.count('streams_closed_total{reason="replaced"}')).toBe(2);
+    expect(await worker.count('peer_connections_closed_total{reason="replaced"}')).toBe(2);
   });
 
   it('discard the pending messages of a connection when its worker returns with another local store', async () => {
@@ -234,13 +234,16 @@ describe('handshakes', () => {
       await until('its words', () => heard.at(-1)?.store === `store ${store}`);
     }
     expect(heard.filter(({ store, told }) => store !== told)).toEqual([]);
-    expect(await worker.count('streams_closed_total{reason="replaced"}')).toBe(9);
+    expect(await worker.count('peer_connections_closed_total{reason="replaced"}')).toBe(9);
   });
 
   it('fail when the dialed address belongs to a different worker', async () => {
     const [a, b] = [await startWorker('a'), await startWorker('b')];
     a.peers.connect(members({ id: 'c', port: b.port }));
-    await until('a refusal', async () => (await a.count('streams_refused_total{reason="unexpectedId"}')) > 0);
+    await until(
+      'a refusal',
+      async () => (await a.count('peer_connections_rejected_total{reason="unexpected_id"}')) > 0,
+    );
     expect(a.inbox.connected).toEqual([]);
   });
 });
@@ -265,8 +268,8 @@ describe('invalid peer input', () => {
       socket.resume();
       await new Promise((resolve) => socket.on('close', resolve));
     }
-    const malformed = await b.count('streams_closed_total{reason="malformed"}');
-    const refused = await b.count('streams_refused_total{reason="otherVersion"}');
+    const malformed = await b.count('peer_connections_closed_total{reason="malformed"}');
+    const refused = await b.count('peer_connections_rejected_total{reason="version_mismatch"}');
     expect(malformed + refused).toBe(noises.length);
     expect(malformed).toBeGreaterThanOrEqual(5);
     expect(b.inbox.disconnected).not.toContain('a');
@@ -279,6 +282,6 @@ describe('invalid peer input', () => {
     const socket = dial(worker.port);
     socket.resume();
     await new Promise((resolve) => socket.on('close', resolve));
-    expect(await worker.count('streams_closed_total{reason="silent"}')).toBe(1);
+    expect(await worker.count('peer_connections_closed_total{reason="idle_timeout"}')).toBe(1);
   });
 });

@@ -36,7 +36,7 @@ describe('the benchmark with misbehaving clients', () => {
 
   it('fails on a failover, a dropped connection, excess memory or a restart', () => {
     expect(broken({ failedOver: 1 })).toHaveLength(1);
-    expect(broken({ streamsEnded: new Map([['queueFull', 1]]) })).toHaveLength(1);
+    expect(broken({ streamsEnded: new Map([['queue_full', 1]]) })).toHaveLength(1);
     expect(broken({ peakBytes: [{ id: 'a', bytes: memoryBytes + 1 }] })).toHaveLength(1);
     expect(broken({ restarted: ['a'] })).toHaveLength(1);
   });

@@ -6,7 +6,7 @@ import { sharedWork, sharedWorkText } from '../../../bench/profile/shared-work.j
 describe('work shared between operations', () => {
   it('is summed over the workers and reported per operation', async () => {
     const metrics = [
-      'kvorum_event_loop_turns_total 300',
+      'kvorum_event_loop_flushes_total 300',
       'kvorum_log_commit_entries_count 200',
       'kvorum_log_commit_entries_sum 3000',
     ];

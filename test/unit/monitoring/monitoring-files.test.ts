@@ -75,13 +75,15 @@ describe.each(shown)('the dashboard $uid', ({ panels, templating }) => {
 
   it('summarizes availability, durability and latency in its top row', () => {
     const [heading, ...rest] = panels;
-    expect(heading?.title).toBe('Is it up? Is data safe? Is it fast?');
+    expect(heading?.title).toBe('Summary');
     const top = rest.slice(
       0,
       rest.findIndex(({ type }) => type === 'row'),
     );
     expect(top.every(({ type }) => type === 'stat')).toBe(true);
-    expect(new Set(top.map(({ title }) => title.split(':')[0]))).toEqual(new Set(['Up', 'Safe', 'Fast']));
+    expect(new Set(top.map(({ title }) => title.split(':')[0]))).toEqual(
+      new Set(['Availability', 'Durability', 'Performance']),
+    );
   });
 
   it('shows quorum latency as a heat map and as quantiles', () => {

@@ -12,13 +12,14 @@ const peer = of('kvorum_peer_connected', { instance: 'kv-worker-0', peer: 'kv-wo
 const up = of('up', { component: 'worker', instance: 'kv-worker-3', job: 'kvorum' });
 
 export const availabilityCases: Record<string, AlertCases> = {
-  KvorumWithoutQuorum: {
+  KvorumQuorumLost: {
     fires: {
       series: { [partitions]: '0 3 3 3' },
       at: '2m',
-      summary: 'Some keys of shop/kv can be neither read nor written',
+      summary: 'Partitions of shop/kv have no quorum',
       description:
-        '3 partitions have too few of their workers, or none that may lead them. Nothing is lost by waiting; delete no volume.',
+        '3 partitions cannot be read or written because too few of their workers are up or no replica is ' +
+        'eligible as primary. Waiting loses no data. Do not delete any volume.',
     },
     silent: { series: { [partitions]: '0 3 0 0' }, at: '2m' },
   },
@@ -30,8 +31,8 @@ export const availabilityCases: Record<string, AlertCases> = {
         [requests('504')]: growing(1),
       },
       at: '10m',
-      summary: 'Requests to shop/kv fail',
-      description: '2% of the requests are answered by 5xx.',
+      summary: 'Requests to shop/kv are failing',
+      description: '2% of requests fail with a 5xx status.',
     },
     silent: { series: { [requests('200')]: growing(99), [requests('503')]: growing(1) }, at: '10m' },
   },
@@ -41,9 +42,10 @@ export const availabilityCases: Record<string, AlertCases> = {
       series: { [heartbeat('kv-operator-1')]: '0 30 90 150' },
       at: '3m',
       labels: { worker: 'kv-worker-2' },
-      summary: 'Worker kv-worker-2 of shop/kv is down',
+      summary: 'Worker kv-worker-2 in shop/kv is down',
       description:
-        'Nothing was heard of it for 2m 30s. Its keys are served by others, with a copy fewer until it returns or is replaced.',
+        'The last heartbeat was 2m 30s ago. Its partitions have one replica fewer until it recovers or ' +
+        'is replaced.',
     },
     silent: { series: { [heartbeat('kv-operator-1')]: '0 40 1 40' }, at: '3m' },
   },
@@ -52,8 +54,8 @@ export const availabilityCases: Record<string, AlertCases> = {
       series: { [started]: '0 0 120 120 240 240 360 360' },
       at: '7m',
       labels: { component: 'worker', instance: 'kv-worker-1' },
-      summary: 'Worker kv-worker-1 of shop/kv restarts again and again',
-      description: 'It was started anew 3 times within 30 minutes. What it wrote before it ended says why.',
+      summary: 'Worker kv-worker-1 in shop/kv is restarting repeatedly',
+      description: 'The worker restarted 3 times in 30 minutes. Check the log of its previous process.',
     },
     silent: { series: { [started]: '0 0 120 120 240 240 240 240' }, at: '7m' },
   },
@@ -62,9 +64,10 @@ export const availabilityCases: Record<string, AlertCases> = {
       series: { [peer]: steady(0), [heartbeat('kv-operator-1')]: steady(0.3) },
       at: '6m',
       labels: { instance: 'kv-worker-0', peer: 'kv-worker-2' },
-      summary: 'kv-worker-0 of shop/kv does not reach kv-worker-2',
+      summary: 'kv-worker-0 in shop/kv cannot reach kv-worker-2',
       description:
-        'The controller hears of kv-worker-2, but these two have no stream: the network keeps them apart.',
+        'The controller receives heartbeats from kv-worker-2, but the two workers are not connected. ' +
+        'This indicates a network partition.',
     },
     // The peer is down, which a different alert covers.
     silent: { series: { [peer]: steady(0), [heartbeat('kv-operator-1')]: steady(60) }, at: '6m' },
@@ -74,20 +77,20 @@ export const availabilityCases: Record<string, AlertCases> = {
       series: { [up]: '1 0+0x10' },
       at: '7m',
       labels: { component: 'worker', instance: 'kv-worker-3', job: 'kvorum' },
-      summary: 'No metrics from kv-worker-3 of shop/kv',
-      description:
-        'This worker does not answer Prometheus: it is down, it hangs, or the network keeps them apart.',
+      summary: 'Prometheus cannot scrape kv-worker-3 in shop/kv',
+      description: 'This worker is down, unresponsive or unreachable from Prometheus.',
     },
     silent: { series: { [up]: '1 0+0x4 1 1' }, at: '7m' },
   },
-  KvorumAbsent: {
+  KvorumMetricsAbsent: {
     fires: {
       series: { 'up{job="else"}': steady(1) },
       at: '6m',
       nowhere: true,
-      summary: 'Prometheus finds no process of Kvorum',
+      summary: 'Prometheus has no Kvorum targets',
       description:
-        'Either all of it is gone, or Prometheus no longer finds it. No other alert of Kvorum can fire meanwhile.',
+        'Either all Kvorum processes are gone or service discovery is broken. No other Kvorum alert can ' +
+        'fire.',
     },
     silent: { series: { [up]: steady(0) }, at: '6m' },
   },

@@ -7,7 +7,7 @@ const other = { instance: 'kv-operator-1' };
 const primaries = (instance: string) => of('kvorum_primaries', { instance });
 const leader = (labels: { instance: string }) => of('kvorum_controller_leader', labels);
 const halted = of('kvorum_controller_halted', controller);
-const lost = of('kvorum_controller_workers_lost_total', controller);
+const lost = of('kvorum_controller_workers_declared_dead_total', controller);
 const failed = of('kvorum_controller_reconfigurations_total', {
   kind: 'move',
   result: 'failed',
@@ -31,9 +31,8 @@ export const controlCases: Record<string, AlertCases> = {
         [leader(controller)]: steady(0),
       },
       at: '2m',
-      summary: 'No controller of shop/kv leads',
-      description:
-        '2 workers answer and serve their keys, but the next loss of a worker would not be repaired.',
+      summary: 'shop/kv has no active controller',
+      description: '2 workers are still serving requests, but a worker failure would not trigger a failover.',
     },
     silent: {
       series: {
@@ -48,44 +47,47 @@ export const controlCases: Record<string, AlertCases> = {
     fires: {
       series: { [halted]: '0 1 1' },
       at: '2m',
-      summary: 'The controller of shop/kv waits for a person',
+      summary: 'The controller of shop/kv has halted',
       description:
-        'It changes nothing any more, failovers included. Its status and its log say what it found.',
+        'The controller makes no changes, including failovers, until an administrator intervenes. Its ' +
+        'status and log report the reason.',
     },
     silent: { series: { [halted]: '1 0 0' }, at: '2m' },
   },
-  KvorumSeveralControllers: {
+  KvorumMultipleActiveControllers: {
     fires: {
       series: { [leader(controller)]: steady(1), [leader(other)]: steady(1) },
       at: '3m',
-      summary: 'Several controllers of shop/kv lead at once',
-      description: '2 take themselves for the leader. They slow each other down, and can do no other harm.',
+      summary: 'shop/kv has multiple active controllers',
+      description:
+        '2 controllers report that they are the leader. Data is safe, but their conflicts slow down ' +
+        'recovery.',
     },
     silent: { series: { [leader(controller)]: steady(1), [leader(other)]: '0 1 0 0' }, at: '3m' },
   },
-  KvorumWorkersLostOften: {
+  KvorumWorkersFlapping: {
     fires: {
       series: { [lost]: '0+1x6 6+0x30' },
       at: '30m',
-      summary: 'Workers of shop/kv are lost again and again',
-      description: 'Workers were declared dead 6 times within an hour.',
+      summary: 'Workers of shop/kv are flapping',
+      description: 'Workers were declared dead 6 times in the last hour.',
     },
     silent: { series: { [lost]: '0+1x3 3+0x30' }, at: '30m' },
   },
   KvorumFailoverSlow: {
     fires: {
-      series: observed('kvorum_controller_failover_seconds', {
+      series: observed('kvorum_controller_failover_duration_seconds', {
         below: 10,
         above: 20,
         share: 0,
         labels: controller,
       }),
       at: '5m',
-      summary: 'Failovers of shop/kv are slow',
-      description: 'One failed-over partition in ten was without a primary for more than 19s.',
+      summary: 'Failovers in shop/kv are slow',
+      description: 'The p90 failover duration over the last 30 minutes is 19s.',
     },
     silent: {
-      series: observed('kvorum_controller_failover_seconds', {
+      series: observed('kvorum_controller_failover_duration_seconds', {
         below: 10,
         above: 20,
         share: 0.95,
@@ -98,18 +100,18 @@ export const controlCases: Record<string, AlertCases> = {
     fires: {
       series: { [failed]: growing(2) },
       at: '16m',
-      summary: 'Reconfigurations of shop/kv fail',
-      description: '10 of them failed within 5 minutes; each is tried again.',
+      summary: 'Reconfigurations in shop/kv are failing',
+      description: '10 partition reconfigurations failed in the last 5 minutes. They are retried.',
     },
     silent: { series: { [failed]: '0 2+0x30' }, at: '16m' },
   },
-  KvorumRingBehind: {
+  KvorumRingStale: {
     fires: {
       series: { [known]: steady(40), [newest]: '40 41+0x20' },
       at: '9m',
       labels: { component: 'worker', instance: 'kv-worker-0' },
-      summary: 'kv-worker-0 of shop/kv does not hear of new rings',
-      description: 'It knows version 40, which was replaced more than 2 minutes ago.',
+      summary: 'kv-worker-0 in shop/kv has a stale ring',
+      description: 'The worker has ring version 40, which was superseded more than 2 minutes ago.',
     },
     // Constantly one minute behind, as during a large rebalance.
     silent: { series: { [known]: '39+1x30', [newest]: '40+1x30' }, at: '20m' },
@@ -118,40 +120,40 @@ export const controlCases: Record<string, AlertCases> = {
     fires: {
       series: { [unanswered]: growing(1), [conflicts]: growing(9) },
       at: '11m',
-      summary: 'The controller of shop/kv cannot store its decisions',
+      summary: 'The controller of shop/kv cannot write the ring',
       description:
-        '5 changes of the ring document got no answer within 5 minutes. Without one no failover succeeds.',
+        '5 ring writes had an unknown outcome in the last 5 minutes. Failover requires a ring write.',
     },
     silent: { series: { [unanswered]: '0 1+0x30', [conflicts]: growing(9) }, at: '11m' },
   },
   KvorumReconcileFailing: {
     fires: {
-      series: { [passes('failed')]: growing(2), [passes('done')]: growing(6) },
+      series: { [passes('failed')]: growing(2), [passes('success')]: growing(6) },
       at: '16m',
-      summary: 'The operator of shop/kv cannot do what is asked for',
-      description: '10 passes over its objects broke off within 5 minutes.',
+      summary: 'The operator of shop/kv is failing to reconcile',
+      description: '10 reconciliations failed in the last 5 minutes.',
     },
-    silent: { series: { [passes('failed')]: steady(3), [passes('later')]: growing(6) }, at: '16m' },
+    silent: { series: { [passes('failed')]: steady(3), [passes('requeue')]: growing(6) }, at: '16m' },
   },
   KvorumApiServerFailing: {
     fires: {
       series: {
-        [calls('unanswered')]: growing(2),
+        [calls('no_response')]: growing(2),
         [calls('failed')]: growing(1),
-        [calls('done')]: growing(9),
+        [calls('success')]: growing(9),
       },
       at: '16m',
-      summary: 'The API server fails the operator of shop/kv',
-      description: '15 requests were refused, failed or got no answer within 5 minutes.',
+      summary: 'Kubernetes API requests of shop/kv are failing',
+      description: '15 requests were rejected, failed or received no response in the last 5 minutes.',
     },
-    silent: { series: { [calls('unanswered')]: growing(1), [calls('conflict')]: growing(9) }, at: '16m' },
+    silent: { series: { [calls('no_response')]: growing(1), [calls('conflict')]: growing(9) }, at: '16m' },
   },
   KvorumRolloutStuck: {
     fires: {
       series: { [build('kv-worker-0', '0.3.0')]: steady(1), [build('kv-worker-1', '0.2.0')]: steady(1) },
       at: '61m',
-      summary: 'A rollout of shop/kv does not come to its end',
-      description: '2 versions run side by side.',
+      summary: 'The rollout of shop/kv is stuck',
+      description: '2 different versions have been running for more than an hour.',
     },
     silent: {
       series: { [build('kv-worker-0', '0.3.0')]: '1+0x50 _x10', [build('kv-worker-1', '0.2.0')]: steady(1) },

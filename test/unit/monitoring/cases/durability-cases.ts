@@ -5,35 +5,37 @@ import type { AlertCases } from './alert-case.js';
 const controller = { instance: 'kv-operator-0' };
 const worker = { instance: 'kv-worker-0' };
 const partitions = of('kvorum_cluster_partitions', { state: 'under_replicated', ...controller });
-const fewCopies = of('kvorum_cluster_partitions_few_copies', controller);
+const fewCopies = of('kvorum_cluster_partitions_low_replication_factor', controller);
 const missing = of('kvorum_cluster_replicas_missing', controller);
 const misplaced = of('kvorum_cluster_replicas_misplaced', controller);
-const copied = of('kvorum_copy_bytes_total', { direction: 'received', ...worker });
+const copied = of('kvorum_snapshot_transfer_bytes_total', { direction: 'received', ...worker });
 const caughtUp = of('kvorum_catch_up_bytes_total', { direction: 'received', ...worker });
 const lag = of('kvorum_slowest_replica_lag_seconds', worker);
-const found = of('kvorum_scrub_damage_total', worker);
-const corrupt = of('kvorum_cluster_damaged_replicas', controller);
+const found = of('kvorum_scrub_corruptions_total', worker);
+const corrupt = of('kvorum_cluster_corrupt_replicas', controller);
 const started = of('process_start_time_seconds', { component: 'worker', ...worker });
-const looked = of('kvorum_scrub_last_round_timestamp_seconds', { component: 'worker', ...worker });
+const looked = of('kvorum_scrub_last_pass_timestamp_seconds', { component: 'worker', ...worker });
 
 export const durabilityCases: Record<string, AlertCases> = {
   KvorumUnderReplicated: {
     fires: {
       series: { [partitions]: '0 12+0x20' },
       at: '17m',
-      summary: 'Keys of shop/kv have too few copies',
+      summary: 'Partitions of shop/kv are under-replicated',
       description:
-        '12 partitions are served, but would not survive the next loss of a worker as they should.',
+        '12 partitions have fewer in-sync replicas than configured. Another worker failure may make them ' +
+        'unavailable.',
     },
     silent: { series: { [partitions]: '0 12+0x13 0 12 12' }, at: '17m' },
   },
-  KvorumFewCopies: {
+  KvorumLowReplicationFactor: {
     fires: {
       series: { [fewCopies]: steady(256) },
       at: '16m',
-      summary: 'Keys of shop/kv have fewer than three copies',
+      summary: 'Partitions of shop/kv have fewer than three replicas',
       description:
-        '256 partitions are kept by one or two workers: the loss of one costs their data, or all writes to them.',
+        '256 partitions have only one or two replicas. Losing one worker loses their data or blocks ' +
+        'writes to them.',
     },
     // Replicas are being added.
     silent: { series: { [fewCopies]: '256-20x12 0x10' }, at: '16m' },
@@ -47,8 +49,8 @@ export const durabilityCases: Record<string, AlertCases> = {
         [caughtUp]: steady(100),
       },
       at: '31m',
-      summary: 'Repair of shop/kv stands still',
-      description: '8 replicas are to be made or moved, but nothing was copied for 15 minutes.',
+      summary: 'Replica repair in shop/kv has stalled',
+      description: '8 replicas must be rebuilt or moved, but no data was transferred in the last 15 minutes.',
     },
     silent: {
       series: {
@@ -65,45 +67,48 @@ export const durabilityCases: Record<string, AlertCases> = {
       series: { [lag]: '0+60x20' },
       at: '10m',
       labels: worker,
-      summary: 'A replica does not keep up with kv-worker-0 of shop/kv',
+      summary: 'A follower of kv-worker-0 in shop/kv is lagging',
       description:
-        'The slowest replica of a partition has been behind for 10m 0s: what was written since lies on a bare majority of disks.',
+        'The slowest replica of a partition has been behind for 10m 0s. Newer writes are stored on only ' +
+        'a bare majority of replicas.',
     },
     silent: { series: { [lag]: steady(30) }, at: '10m' },
   },
-  KvorumDamageFound: {
+  KvorumCorruptionDetected: {
     fires: {
       series: { [found]: '0 0 1 1' },
       at: '3m',
       labels: worker,
-      summary: 'Damaged data on kv-worker-0 of shop/kv',
+      summary: 'Data corruption detected on kv-worker-0 in shop/kv',
       description:
-        'Damage was found in its table (1 times within an hour): its disk or memory is not to be trusted.',
+        'Corruptions detected in the table in the last hour: 1. The disk or memory of this host may be ' +
+        'faulty.',
     },
     silent: { series: { [found]: '0 0 1+0x100' }, at: '90m' },
   },
-  KvorumDamageUnrepaired: {
+  KvorumCorruptionUnrepaired: {
     fires: {
       series: { [corrupt]: steady(2) },
       at: '31m',
-      summary: 'Damaged replicas of shop/kv are not repaired',
-      description: '2 replicas are damaged, and no sound one gave them a copy.',
+      summary: 'Corrupt replicas of shop/kv have not been repaired',
+      description: '2 replicas are corrupt and have not been rebuilt from an intact replica.',
     },
     silent: { series: { [corrupt]: '2+0x25 0+0x10' }, at: '31m' },
   },
-  KvorumStoreKept: {
+  KvorumQuarantinedDataNeedsReview: {
     fires: {
-      series: { [of('kvorum_put_aside_bytes', { kind: 'kept', ...worker })]: steady(2_097_152) },
+      series: { [of('kvorum_quarantined_bytes', { kind: 'retained', ...worker })]: steady(2_097_152) },
       at: '1m',
-      labels: { kind: 'kept', ...worker },
-      summary: 'kv-worker-0 of shop/kv keeps a store that may be the only copy of something',
+      labels: { kind: 'retained', ...worker },
+      summary: 'Quarantined data on kv-worker-0 in shop/kv needs review',
       description:
-        '2MiB were put aside and are never deleted by the program: committed writes that the others lack, or another cluster’s.',
+        '2MiB of quarantined data may contain committed writes that no other replica has, or data of ' +
+        'another cluster. It is never deleted automatically.',
     },
     silent: {
       series: {
-        [of('kvorum_put_aside_bytes', { kind: 'kept', ...worker })]: steady(0),
-        [of('kvorum_put_aside_bytes', { kind: 'disowned', ...worker })]: steady(2_097_152),
+        [of('kvorum_quarantined_bytes', { kind: 'retained', ...worker })]: steady(0),
+        [of('kvorum_quarantined_bytes', { kind: 'reclaimable', ...worker })]: steady(2_097_152),
       },
       at: '1m',
     },
@@ -113,48 +118,48 @@ export const durabilityCases: Record<string, AlertCases> = {
       series: { [started]: `${-15 * 86_400}+0x120`, [looked]: `${-15 * 86_400}+0x120` },
       at: '61m',
       labels: { component: 'worker', ...worker },
-      summary: 'kv-worker-0 of shop/kv has not looked for damage for two weeks',
+      summary: 'The scrub of kv-worker-0 in shop/kv is overdue',
       description:
-        'It has been running for 15d 1h 1m 0s; its last look through all checksums ended more than 14 days ago, or never.',
+        'The worker has been running for 15d 1h 1m 0s and has not completed a scrub in the last 14 days.',
     },
     silent: {
       series: { [started]: `${-15 * 86_400}+0x120`, [looked]: `${-13 * 86_400}+0x120` },
       at: '61m',
     },
   },
-  KvorumBackupLate: {
+  KvorumBackupOverdue: {
     fires: {
-      series: { [of('kvorum_backup_late_seconds')]: '0+0x10 60+60x100' },
+      series: { [of('kvorum_backup_overdue_seconds')]: '0+0x10 60+60x100' },
       at: '20m',
-      summary: 'shop/kv has no new backup',
-      description:
-        'The next good backup has been late for 10m 0s: what was written since the last one is in none.',
+      summary: 'The backup of shop/kv is overdue',
+      description: 'The next successful backup is overdue by 10m 0s.',
     },
-    silent: { series: { [of('kvorum_backup_late_seconds')]: '60 120 0+0x100' }, at: '20m' },
+    silent: { series: { [of('kvorum_backup_overdue_seconds')]: '60 120 0+0x100' }, at: '20m' },
   },
   KvorumBackupUntested: {
     fires: {
-      series: { [of('kvorum_backup_test_restore_late_seconds')]: '0+0x10 60+60x100' },
+      series: { [of('kvorum_backup_test_restore_overdue_seconds')]: '0+0x10 60+60x100' },
       at: '20m',
-      summary: 'Nobody knows whether backups of shop/kv can be restored',
+      summary: 'The test restore of shop/kv is overdue',
       description:
-        'A test restore should have succeeded 10m 0s ago: the schedule’s status says what is wrong.',
+        'A successful test restore is overdue by 10m 0s. See the status of the KvorumBackupSchedule for ' +
+        'the reason.',
     },
-    silent: { series: { [of('kvorum_backup_test_restore_late_seconds')]: '60 120 0+0x100' }, at: '20m' },
+    silent: { series: { [of('kvorum_backup_test_restore_overdue_seconds')]: '60 120 0+0x100' }, at: '20m' },
   },
-  KvorumBackupLogBehind: {
+  KvorumLogArchiveLagging: {
     fires: {
       series: {
-        [of('kvorum_backup_log_lag_seconds')]: '30 60+60x20',
+        [of('kvorum_log_archive_lag_seconds')]: '30 60+60x20',
         [of('kvorum_backup_recovery_point_objective_seconds')]: '60+0x21',
       },
       at: '4m',
-      summary: 'shop/kv misses its recovery point objective',
+      summary: 'shop/kv is missing its recovery point objective',
       description: 'The latest restore point is 4m 0s old. Later writes would be lost if all disks failed.',
     },
     silent: {
       series: {
-        [of('kvorum_backup_log_lag_seconds')]: '0+60x30',
+        [of('kvorum_log_archive_lag_seconds')]: '0+60x30',
         [of('kvorum_backup_recovery_point_objective_seconds')]: '3600+0x30',
       },
       at: '20m',
@@ -164,8 +169,10 @@ export const durabilityCases: Record<string, AlertCases> = {
     fires: {
       series: { [of('kvorum_backup_last_failed')]: '0 0 1 1' },
       at: '3m',
-      summary: 'A backup of shop/kv has failed',
-      description: 'The controller’s log and its list of backups say why. The next one begins anew.',
+      summary: 'The last backup of shop/kv failed',
+      description:
+        'See the controller log and the list of backups for the reason. The next backup starts from the ' +
+        'beginning.',
     },
     silent: { series: { [of('kvorum_backup_last_failed')]: '1 1 0 0' }, at: '3m' },
   },

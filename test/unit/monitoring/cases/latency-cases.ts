@@ -9,28 +9,48 @@ const overloaded = of('kvorum_requests_overloaded_total', worker);
 const jumps = of('kvorum_clock_jumps_total', worker);
 
 export const latencyCases: Record<string, AlertCases> = {
-  KvorumSlowQuorum: {
+  KvorumHighWriteLatency: {
     fires: {
-      series: observed('kvorum_quorum_write_seconds', { below: 0.5, above: 1, share: 0.98, labels: worker }),
+      series: observed('kvorum_quorum_write_duration_seconds', {
+        below: 0.5,
+        above: 1,
+        share: 0.98,
+        labels: worker,
+      }),
       at: '11m',
-      summary: 'Writes to shop/kv are slow',
-      description: 'One write in a hundred takes longer than 750ms to be durable on a quorum.',
+      summary: 'Write latency of shop/kv is high',
+      description: 'The p99 time until a write is durable on a quorum is 750ms.',
     },
     silent: {
-      series: observed('kvorum_quorum_write_seconds', { below: 0.5, above: 1, share: 0.995, labels: worker }),
+      series: observed('kvorum_quorum_write_duration_seconds', {
+        below: 0.5,
+        above: 1,
+        share: 0.995,
+        labels: worker,
+      }),
       at: '11m',
     },
   },
   KvorumSlowDisk: {
     fires: {
-      series: observed('kvorum_log_fsync_seconds', { below: 0.1, above: 0.2, share: 0.98, labels: worker }),
+      series: observed('kvorum_log_fsync_duration_seconds', {
+        below: 0.1,
+        above: 0.2,
+        share: 0.98,
+        labels: worker,
+      }),
       at: '16m',
       labels: worker,
-      summary: 'The disk of kv-worker-0 of shop/kv is slow',
-      description: 'One commit in a hundred takes longer than 150ms to be on the disk.',
+      summary: 'The disk of kv-worker-0 in shop/kv is slow',
+      description: 'The p99 log commit latency, including fsync, is 150ms.',
     },
     silent: {
-      series: observed('kvorum_log_fsync_seconds', { below: 0.1, above: 0.2, share: 0.995, labels: worker }),
+      series: observed('kvorum_log_fsync_duration_seconds', {
+        below: 0.1,
+        above: 0.2,
+        share: 0.995,
+        labels: worker,
+      }),
       at: '16m',
     },
   },
@@ -39,8 +59,9 @@ export const latencyCases: Record<string, AlertCases> = {
       series: { [applyLag]: steady(72_000) },
       at: '6m',
       labels: worker,
-      summary: 'The table of kv-worker-0 of shop/kv is far behind its log',
-      description: '72k committed entries wait to be applied; at 120,000 writes are refused.',
+      summary: 'kv-worker-0 in shop/kv is slow to apply committed entries',
+      description:
+        '72k committed entries have not been applied to the table. Writes are rejected at 120,000.',
     },
     silent: { series: { [applyLag]: '72000+0x3 54000+0x3' }, at: '6m' },
   },
@@ -49,8 +70,8 @@ export const latencyCases: Record<string, AlertCases> = {
       series: { [file('log_wal')]: steady(1_073_741_824), [file('table')]: steady(9e12) },
       at: '16m',
       labels: { file: 'log_wal', ...worker },
-      summary: 'Checkpoints of kv-worker-0 of shop/kv do not keep up',
-      description: 'Its file log_wal has grown to 1GiB.',
+      summary: 'Checkpoints on kv-worker-0 in shop/kv are falling behind',
+      description: 'The file log_wal has grown to 1GiB.',
     },
     silent: { series: { [file('log_wal')]: steady(5e8), [file('table')]: steady(9e12) }, at: '16m' },
   },
@@ -59,8 +80,9 @@ export const latencyCases: Record<string, AlertCases> = {
       series: { [overloaded]: growing(30) },
       at: '7m',
       labels: worker,
-      summary: 'kv-worker-0 of shop/kv refuses requests',
-      description: '500m requests a second are answered by 429: more arrive than it can finish.',
+      summary: 'kv-worker-0 in shop/kv is overloaded',
+      description:
+        'The worker rejects 500m requests per second with status 429 because too many are in flight.',
     },
     silent: { series: { [overloaded]: '0 30+0x10' }, at: '9m' },
   },
@@ -74,8 +96,8 @@ export const latencyCases: Record<string, AlertCases> = {
       }),
       at: '16m',
       labels: worker,
-      summary: 'kv-worker-0 of shop/kv stands still at times',
-      description: 'One timer in a hundred runs late by 350ms or more; at 1.5 s others take it for dead.',
+      summary: 'The event loop of kv-worker-0 in shop/kv is lagging',
+      description: 'The p99 event loop delay is 350ms. A pause of 1.5 s can trigger a failover.',
     },
     silent: {
       series: observed('kvorum_event_loop_delay_seconds', {
@@ -92,9 +114,10 @@ export const latencyCases: Record<string, AlertCases> = {
       series: { [jumps]: '0 0 2 2' },
       at: '3m',
       labels: worker,
-      summary: 'The clock of kv-worker-0 of shop/kv jumps',
+      summary: 'The clock of kv-worker-0 in shop/kv jumped',
       description:
-        'It dropped all its leases 2 times within an hour: the machine was suspended, or its clock was set.',
+        'The worker dropped its read leases 2 times in the last hour because the host was suspended or ' +
+        'its clock was adjusted.',
     },
     silent: { series: { [jumps]: '0 0 2+0x100' }, at: '90m' },
   },

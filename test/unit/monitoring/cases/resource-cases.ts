@@ -7,7 +7,7 @@ const full = of('kvorum_disk_full', worker);
 const free = of('kvorum_disk_free_bytes', worker);
 const size = of('kvorum_disk_size_bytes', worker);
 const open = of('process_open_fds', worker);
-const certificate = of('kvorum_certificate_end_timestamp_seconds', worker);
+const certificate = of('kvorum_certificate_expiration_timestamp_seconds', worker);
 const rejected = of('kvorum_configuration_rejected', { ...worker, kind: 'certificate' });
 const most = of('process_max_fds', worker);
 
@@ -17,9 +17,10 @@ export const resourceCases: Record<string, AlertCases> = {
       series: { [full]: '0 1 1 1' },
       at: '2m',
       labels: worker,
-      summary: 'The disk of kv-worker-0 of shop/kv is full',
+      summary: 'The disk of kv-worker-0 in shop/kv is full',
       description:
-        'It refuses new values (507), takes deletions, serves reads, and hands its primaries over.',
+        'The worker rejects new values with status 507 and hands over its primaries. Reads and deletions ' +
+        'still succeed.',
     },
     silent: { series: { [full]: '0 1 0 1' }, at: '3m' },
   },
@@ -28,29 +29,31 @@ export const resourceCases: Record<string, AlertCases> = {
       series: { [free]: steady(10), [size]: steady(100) },
       at: '6m',
       labels: worker,
-      summary: 'The disk of kv-worker-0 of shop/kv is nearly full',
-      description: '10% of it is left. When nothing is left, new values are refused.',
+      summary: 'The disk of kv-worker-0 in shop/kv is nearly full',
+      description: '10% of the disk is free. New values are rejected when it is full.',
     },
     silent: { series: { [free]: steady(15), [size]: steady(100) }, at: '6m' },
   },
-  KvorumDiskFillsSoon: {
+  KvorumDiskFillingUp: {
     fires: {
       // The disk fills by 0.01% per minute, so the remaining space lasts about three days.
       series: { [free]: '4900-1x500', [size]: steady(10_000, 500) },
       at: '420m',
       labels: worker,
-      summary: 'The disk of kv-worker-0 of shop/kv will be full within days',
-      description: 'If it goes on growing as during the last 6 hours, it will be full within 4 days.',
+      summary: 'The disk of kv-worker-0 in shop/kv is filling up',
+      description: 'At the growth rate of the last 6 hours, the disk will be full within 4 days.',
     },
     silent: { series: { [free]: '9000-2x500', [size]: steady(10_000, 500) }, at: '420m' },
   },
-  KvorumCertificateEnds: {
+  KvorumCertificateExpiringSoon: {
     fires: {
       series: { [certificate]: steady(30 * 86_400) },
       at: '65m',
       labels: worker,
-      summary: 'The certificate of kv-worker-0 of shop/kv ends soon',
-      description: 'It should have been renewed by now. Once it has ended, no client connects by TLS.',
+      summary: 'The certificate of kv-worker-0 in shop/kv expires soon',
+      description:
+        'The certificate expires within 30 days and has not been renewed. TLS clients cannot connect ' +
+        'after it expires.',
     },
     silent: { series: { [certificate]: steady(30 * 86_400 + 7_200) }, at: '65m' },
   },
@@ -59,18 +62,18 @@ export const resourceCases: Record<string, AlertCases> = {
       series: { [rejected]: steady(1) },
       at: '3m',
       labels: { ...worker, kind: 'certificate' },
-      summary: 'kv-worker-0 of shop/kv rejects its certificate',
-      description: 'The intended configuration is not in effect. The log of the worker gives the reason.',
+      summary: 'kv-worker-0 in shop/kv rejects its certificate',
+      description: 'The intended configuration is not in effect. See the worker log for the reason.',
     },
     silent: { series: { [rejected]: '1 1 1 0' }, at: '3m' },
   },
-  KvorumFileDescriptors: {
+  KvorumFileDescriptorsNearLimit: {
     fires: {
       series: { [open]: steady(900), [most]: steady(1_000) },
       at: '11m',
       labels: worker,
-      summary: 'kv-worker-0 of shop/kv runs out of file descriptors',
-      description: '90% of those it may have are open. Each connection takes one.',
+      summary: 'kv-worker-0 in shop/kv is running out of file descriptors',
+      description: '90% of the file descriptor limit is in use. Each connection uses one.',
     },
     silent: { series: { [open]: steady(800), [most]: steady(1_000) }, at: '11m' },
   },
