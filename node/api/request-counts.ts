@@ -2,8 +2,9 @@
  * Counts requests by method and status in a flat array, because a labeled counter costs more than parsing the
  * request.
  */
+import { requestMethods } from '../metrics/worker-metrics.js';
 
-const methods = ['GET', 'HEAD', 'PUT', 'DELETE', 'other'] as const;
+const methods = [...requestMethods, 'other'] as const;
 const statusMax = 600;
 
 export interface RequestCount {

@@ -235,11 +235,13 @@ describe('metrics', () => {
     await api.put('a', 'two');
     await api.fetch('/v1/kv/none');
     await api.fetch('/v1/kv/a', { method: 'PATCH' });
+    await api.fetch('/v1/kv/a', { method: 'POST' });
     const response = await api.fetch('/metrics');
     const text = new TextDecoder().decode(await checkReply('GET', '/metrics', response));
     expect(text).toContain('kvorum_requests_total{method="PUT",code="201"} 1');
     expect(text).toContain('kvorum_requests_total{method="PUT",code="200"} 1');
     expect(text).toContain('kvorum_requests_total{method="GET",code="404"} 1');
+    expect(text).toMatch(/^kvorum_requests_total\{method="POST",code="4\d\d"\} 1$/m);
     expect(text).toContain('kvorum_requests_total{method="other",code="405"} 1');
     expect(text).toContain('kvorum_requests_total{method="DELETE",code="503"} 0');
     expect(text).toContain('kvorum_request_duration_seconds_count{method="PUT",class="2xx"} 2');
