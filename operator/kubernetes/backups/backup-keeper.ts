@@ -74,6 +74,7 @@ export class BackupKeeper {
     if (running === null) return;
     const found = this.rounds.all('kvorumbackups').map(parseBackup);
     const own = found.filter((backup) => backup.cluster === cluster);
+    for (const uid of this.told) if (!own.some((backup) => backup.uid === uid)) this.told.delete(uid);
     for (const backup of own) await this.follow(backup, running);
     const pending = nextPending(own);
     if (pending !== null && running.current === null) await this.begin(pending, running);

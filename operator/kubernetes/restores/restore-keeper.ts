@@ -53,6 +53,7 @@ export class RestoreKeeper {
     const running = restores();
     if (running === null) return;
     const all = this.rounds.all('kvorumrestores').map(parseRestore);
+    for (const uid of this.written) if (!all.some((restore) => restore.uid === uid)) this.written.delete(uid);
     const own = all.filter((restore) => restore.cluster === cluster && !this.written.has(restore.uid));
     const { busyWith } = running;
     // Deleting the object cancels the restore.

@@ -191,6 +191,18 @@ describe('KvorumBackup', () => {
     expect(backups.surveys).toMatchObject([phase === 'Good' ? { daily: 2 } : null]);
   });
 
+  it('is no longer tracked in memory after it is deleted', async () => {
+    create('KvorumBackup', 'one', {});
+    const tracked = Reflect.get(startKeeper(), 'told') as Set<string>;
+    await reached(() => statusOf('one')?.phase === 'Running');
+    backups.end('Completed');
+    await time.run(10_000);
+    expect(tracked.size).toBe(1);
+    api.handle({ method: 'DELETE', path: `/${group}/namespaces/default/kvorumbackups/one`, query: {} });
+    await time.run(10_000);
+    expect(tracked.size).toBe(0);
+  });
+
   it('is not run again when Velero restores the object without its status', async () => {
     create('KvorumBackup', 'old', {}, { 'velero.io/restore-name': 'after-the-fire' });
     create('KvorumBackup', 'today', {});

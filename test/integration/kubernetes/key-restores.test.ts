@@ -132,6 +132,19 @@ describe('KvorumRestore', () => {
     expect(asked()).toBe(1);
   });
 
+  it('is no longer tracked in memory after it is deleted', async () => {
+    create('one', {});
+    const operator = new Operator();
+    const tracked = Reflect.get(operator.keeper, 'written') as Set<string>;
+    await reached(() => asked() === 1);
+    operator.report({ state: 'done', done: 8 });
+    await time.run(10_000);
+    expect(tracked.size).toBe(1);
+    api.handle({ method: 'DELETE', path: `/${group}/namespaces/default/kvorumrestores/one`, query: {} });
+    await time.run(10_000);
+    expect(tracked.size).toBe(0);
+  });
+
   it('has a worker restore the keys, and reports the result', async () => {
     create('one', { existing: 'replace', at: '2026-01-01T00:00:00Z' });
     const operator = new Operator();
