@@ -10,7 +10,7 @@ import type { BackupStatus, KvorumBackup, KvorumBackupSchedule } from './backup-
 
 /** Scheduled times that were missed by more than this are skipped instead of being run late. */
 const missedMsMax = 3_600_000;
-/** Maximum number of failed scheduled KvorumBackup objects to retain. The latest are kept. */
+/** Maximum number of failed KvorumBackup objects to retain per schedule. The latest are kept. */
 const failedMax = 5;
 
 /** Returns the oldest backup that has not been started, or null if there is none. */
@@ -79,7 +79,9 @@ export function uselessObjects(backups: readonly KvorumBackup[], expired: readon
   const own = backups.filter((backup) => backup.schedule !== '' && isOver(backup));
   const gone = own.filter(({ status }) => expired.includes(status.id ?? ''));
   const failed = own.filter(({ status }) => status.phase === 'Failed');
-  const oldFailures = failed.sort((a, b) => b.createdAtMs - a.createdAtMs).slice(failedMax);
+  failed.sort((a, b) => b.createdAtMs - a.createdAtMs);
+  const schedules = [...new Set(failed.map(({ schedule }) => schedule))];
+  const oldFailures = schedules.flatMap((name) => failed.filter(({ schedule }) => schedule === name).slice(failedMax));
   return [...gone, ...oldFailures];
 }
 

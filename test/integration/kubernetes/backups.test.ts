@@ -273,6 +273,17 @@ describe('KvorumBackupSchedule', () => {
     expect(backups.surveys.slice(2)).toMatchObject([{ daily: 2, monthly: 12 }]);
   });
 
+  it('keeps the five latest failed backups of each schedule', async () => {
+    createWithStatus('monthly-1', { phase: 'Failed' }, 'monthly');
+    for (let hour = 1; hour <= 6; hour += 1) {
+      await time.run(hourMs);
+      createWithStatus(`hourly-${hour}`, { phase: 'Failed' }, 'hourly');
+    }
+    startKeeper();
+    await time.run(10_000);
+    expect(names().sort()).toEqual(['hourly-2', 'hourly-3', 'hourly-4', 'hourly-5', 'hourly-6', 'monthly-1']);
+  });
+
   it('retries a failed retention pass', async () => {
     create('KvorumBackupSchedule', 'nightly', { schedule: '0 3 * * *', keep: { daily: 2 } });
     backups.surveyFailure = 'AccessDenied';
