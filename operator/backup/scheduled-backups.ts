@@ -30,6 +30,8 @@ export class ScheduledBackups {
   private surveyAt = -Infinity;
   private isLooking = false;
   private isCaughtUp = false;
+  /** Set after a successful backup, until a listing has applied the retention policy. */
+  private isRetentionDue = false;
 
   constructor(
     private readonly schedule: BackupSchedule,
@@ -55,7 +57,7 @@ export class ScheduledBackups {
     if (next !== null && next < (this.dueAt ?? Infinity)) this.dueAt = next;
     if (this.dueAt !== null && wall >= this.dueAt && this.begun === '') this.begin(wall);
     const isUnknown = this.stored?.reason !== '';
-    if (isUnknown && this.timers.now() >= this.surveyAt) this.survey(null);
+    if ((isUnknown || this.isRetentionDue) && this.timers.now() >= this.surveyAt) this.survey();
   }
 
   private begin(wall: number): void {
@@ -72,17 +74,21 @@ export class ScheduledBackups {
   private ended(progress: BackupProgress | null): void {
     if (progress?.endedAtMs === 0) return;
     this.begun = '';
-    this.survey(progress?.phase === 'Completed' ? this.schedule.keep : null);
+    if (progress?.phase === 'Completed') this.isRetentionDue = true;
+    this.survey();
   }
 
-  private survey(keep: Keep | null): void {
+  private survey(): void {
     if (this.isLooking) return;
+    const keep = this.isRetentionDue ? this.schedule.keep : null;
+    this.isRetentionDue = false;
     this.isLooking = true;
     this.surveyAt = this.timers.now() + surveyAgainMs;
     this.backups.survey(this.schedule.target, keep, (survey) => {
       this.isLooking = false;
       this.stored = survey;
       if (survey.reason === '') this.catchUp(survey);
+      else if (keep !== null) this.isRetentionDue = true;
     });
   }
 

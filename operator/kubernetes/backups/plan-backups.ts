@@ -81,7 +81,9 @@ export function uselessObjects(backups: readonly KvorumBackup[], expired: readon
   const failed = own.filter(({ status }) => status.phase === 'Failed');
   failed.sort((a, b) => b.createdAtMs - a.createdAtMs);
   const schedules = [...new Set(failed.map(({ schedule }) => schedule))];
-  const oldFailures = schedules.flatMap((name) => failed.filter(({ schedule }) => schedule === name).slice(failedMax));
+  const oldFailures = schedules.flatMap((name) =>
+    failed.filter(({ schedule }) => schedule === name).slice(failedMax),
+  );
   return [...gone, ...oldFailures];
 }
 

@@ -72,3 +72,29 @@ it.each([
   timers.advance(10 * minuteMs);
   expect(begun).toBe(expected);
 });
+
+it.each([
+  ['a listing is still in progress when the backup completes', [20 * minuteMs, 0], ['', ''], 1],
+  ['the first attempt fails', [0, 0, 0], ['', 'AccessDenied', ''], 2],
+])('applies retention after a successful backup when %s', (_when, delaysMs, failures, attempts) => {
+  const timers = new ManualTimers(startMs);
+  const surveys: (Keep | null)[] = [];
+  const backups = {
+    isIdle: true,
+    begin: () => ({ id: '1' }),
+    progress: () => ({ phase: 'Completed', endedAtMs: 1 }) as BackupProgress,
+    survey(_target: unknown, keep: Keep | null, done: (survey: never) => void) {
+      const index = surveys.push(keep) - 1;
+      const survey = {
+        reason: failures[index] ?? '',
+        backups: [madeAt(timers.wall() + (delaysMs[index] ?? 0))],
+      };
+      timers.after(delaysMs[index] ?? 0, () => done(survey as never));
+    },
+  };
+  const keep = parseKeep('last=2');
+  const schedule = { target: { folder: '/x' }, times: '17 * * * *', keep };
+  new ScheduledBackups(schedule, backups, timers, new BackupMeasurements()).start();
+  timers.advance(30 * minuteMs);
+  expect(surveys).toEqual([null, ...Array<Keep>(attempts).fill(keep)]);
+});
