@@ -60,6 +60,7 @@ function scenarioProfile(sizes: Map<string, number>): Profile {
       valueBytes: 1,
       requestIdChance: 0,
       repeatChance: 0,
+      pinnedReaders: 0,
       listChance: 0,
       unconditionalPart: 1,
     },

@@ -89,7 +89,9 @@ export class SimulatedClient {
       const pause = -Math.log(1 - this.random.next()) * thinkMs;
       this.world.scheduler.schedule(pause, 'client thinks', () => this.next());
     };
-    const { listChance } = this.world.profile.clients;
+    const { listChance, pinnedReaders } = this.world.profile.clients;
+    if (this.index <= pinnedReaders)
+      return this.read(this.chooseRead(key), goOn, this.world.entrances[this.index - 1]?.run ?? undefined);
     if (listChance > 0 && this.lists.chance(listChance)) return this.list(goOn);
     if (listChance > 0 && this.lists.chance(listChance)) return this.lookBack(key, goOn);
     this.repeated = this.chooseRepeat();

@@ -12,6 +12,7 @@ import type { ControlRequest, WorkerReportOf } from '../../core/protocol/control
 import { decode, encode } from '../../core/protocol/wire.js';
 import { Controller } from '../../operator/controller.js';
 import type { Links } from '../../operator/ports.js';
+import { fail } from './checkers/protocol-invariants.js';
 import type { Machine } from './machine.js';
 import { SimulatedProcess } from './machine.js';
 import type { Endpoint, Frame } from './network.js';
@@ -125,6 +126,9 @@ export class ControllerRun implements Endpoint {
   }
 
   private queue(worker: string, request: ControlRequest): void {
+    // Another controller may own such an epoch and select a different leader in it.
+    if (request.type === 'fence' && !this.world.ringStore.isAllocatedBy(this.process, request.epoch))
+      fail(`${this.name} sent a fence for epoch ${request.epoch}, which it did not allocate`);
     const waiting = this.outbox.get(worker);
     if (waiting === undefined) this.outbox.set(worker, [request]);
     else waiting.push(request);

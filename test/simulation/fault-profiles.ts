@@ -10,7 +10,7 @@ import { markFaultProfiles } from './mark-fault-profiles.js';
 import { faults, slowDisks } from './fault-parts.js';
 import type { FaultProfile, MutationName } from './fault-parts.js';
 import { inUse } from './profile.js';
-import type { FaultKind, Profile } from './profile.js';
+import type { FaultKind, PlotKind, Profile } from './profile.js';
 
 /** Base settings that expose most mutations quickly: three voters, few partitions and fast clients. */
 function base(profile: Profile): void {
@@ -71,6 +71,15 @@ function cutOffReaders(profile: Profile): void {
   faults(profile, { isolate: 3, twin: 3 }, 1_000);
 }
 
+/** Keeps reading from a primary that cannot reach its followers but still holds read leases. */
+function leasedButMute(profile: Profile, plot: PlotKind): void {
+  swift(profile);
+  longLeases(profile);
+  Object.assign(profile, { plot, workers: 3, partitions: 1 });
+  Object.assign(profile.clients, { count: 9, pinnedReaders: 3, keys: 2, thinkMs: 40, callsMax: 1_350 });
+  faults(profile, {});
+}
+
 /** Loses or rolls back the persisted ring while only one worker knows the new voters. */
 function unheardRing(profile: Profile): void {
   swift(profile);
@@ -111,7 +120,7 @@ const disagreement: Partial<Record<FaultKind, number>> = {
 const byRule: Partial<Record<MutationName, FaultProfile>> = {
   ...callFaultProfiles,
   ...markFaultProfiles,
-  // Two controllers detect the same failure simultaneously, and only one is allocated the epoch.
+  // Two controllers compete for the same epoch, and many of their swaps time out.
   'allocation-must-answer': (profile) => {
     swift(profile);
     slowDisks(profile);
@@ -286,12 +295,8 @@ const byRule: Partial<Record<MutationName, FaultProfile>> = {
     faults(profile, { rollBack: 5, kill: 3, breakStream: 1 }, 300);
     profile.awayMs = 50;
   },
-  'committed-reads': (profile) => {
-    slowDisks(profile);
-    profile.awayMs = 4_000;
-    profile.clients.keys = 3;
-    faults(profile, { isolate: 5, twin: 3 }, 1_500);
-  },
+  // The primary appends writes that never reach a follower, and its successor discards them.
+  'committed-reads': (profile) => leasedButMute(profile, 'longTail'),
   'idempotency-before-precondition': (profile) => {
     profile.clients.requestIdChance = 1;
     profile.clients.unconditionalPart = 0.4;
@@ -332,11 +337,10 @@ const byRule: Partial<Record<MutationName, FaultProfile>> = {
     profile.controllers = 2;
     faults(profile, { killController: 3, partial: 2, oneWay: 2, kill: 2, isolate: 2 }, 300);
   },
+  // The last grants arrive late. A longer lease would end with the connection, before the successor serves.
   'grant-echoes-send-time': (profile) => {
-    longLeases(profile);
-    profile.plot = 'mutePrimary';
-    profile.clients.keys = 3;
-    faults(profile, {});
+    leasedButMute(profile, 'mutePrimary');
+    profile.limits.readLeaseDurationMs = 1_500;
   },
   'fresh-confirmation': cutOffReaders,
   'lease-for-reads': cutOffReaders,

@@ -63,6 +63,11 @@ export interface ClientProfile {
   keys: number;
   thinkMs: number;
   callsMax: number;
+  /**
+   * How many of the clients only read, each from its own worker. The other clients soon hang in a write to a
+   * partitioned primary, whereas a pinned reader continues for as long as that primary serves reads.
+   */
+  pinnedReaders: number;
   valueBytes: number;
   /** The probability that a write has an idempotency key. */
   requestIdChance: number;
@@ -324,6 +329,7 @@ function clientProfile(random: Random): ClientProfile {
     keys: random.integer(4, 12),
     thinkMs: random.pick([10, 25, 60]),
     callsMax: random.pick([150, 300, 600]),
+    pinnedReaders: 0,
     valueBytes: random.pick([16, 200, 1_000]),
     requestIdChance: 0.4,
     repeatChance: 0.1,

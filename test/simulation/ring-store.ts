@@ -46,6 +46,8 @@ export class SimulatedRingStore {
   private unreachable = false;
   /** The latest configuration ever stored for each partition. */
   private newest: PartitionRecord[] = [];
+  /** The range of epochs by which each swap has raised the epoch counter. */
+  private readonly allocations: { process: SimulatedProcess; after: number; through: number }[] = [];
 
   constructor(
     private readonly scheduler: Scheduler,
@@ -113,6 +115,13 @@ export class SimulatedRingStore {
     return ring?.partitions.every((record, at) => (partition ?? at) !== at || isKnown(record, at)) === true;
   }
 
+  /** Returns whether a swap by `process` allocated `epoch`, even if the response was lost. */
+  isAllocatedBy(process: SimulatedProcess, epoch: number): boolean {
+    return this.allocations.some(
+      (one) => one.process === process && one.after < epoch && epoch <= one.through,
+    );
+  }
+
   /** Returns a snapshot of the document for `restore`. */
   image(): unknown {
     const { record, text, notes, newest } = this;
@@ -170,7 +179,10 @@ export class SimulatedRingStore {
     const lateMs = answerArrives ? 0 : this.random.between(0, 2 * this.profile.timeoutMs);
     if (!arrives) return;
     this.scheduler.schedule(this.delay() + lateMs, 'ring swap', () => {
+      const after = this.record?.epochCounter ?? Infinity;
       const result = this.execute(expected, document);
+      const through = this.record?.epochCounter ?? 0;
+      if (through > after) this.allocations.push({ process, after, through });
       if (!answerArrives) return;
       if (this.unreachable) this.answerUnknown(process, 'done', done);
       else process.later(this.delay(), 'ring swapped', () => done(result));
