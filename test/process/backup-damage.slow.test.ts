@@ -34,10 +34,14 @@ const { latestData } = recorded;
 const archives = {} as Record<'plaintext' | 'encrypted', RecordedArchive>;
 
 beforeAll(async () => {
-  [archives.plaintext, archives.encrypted] = await Promise.all([
-    recorded.recordArchive(path.join(work, 'plaintext')),
-    recorded.recordArchive(path.join(work, 'encrypted'), '--backup-recipients', pair.recipient),
-  ]);
+  // The file of an empty partition differs between clusters only in its epoch, which derives from the start
+  // time. Clusters that start concurrently can therefore write identical files.
+  archives.plaintext = await recorded.recordArchive(path.join(work, 'plaintext'));
+  archives.encrypted = await recorded.recordArchive(
+    path.join(work, 'encrypted'),
+    '--backup-recipients',
+    pair.recipient,
+  );
   process.env[identityVariable] = pair.identity;
 });
 afterAll(() => {
@@ -78,6 +82,7 @@ async function damagedCopy(archive: RecordedArchive, kind: FileKind, damage: Dam
   const folder = recorded.copyOf(archive.folder, work);
   const file = path.join(folder, archive.files[kind].name);
   const content = await damage(fs.readFileSync(file), archive, kind);
+  if (content !== null && fs.readFileSync(file).equals(content)) throw new Error(`${file} was not modified`);
   if (content === null) fs.rmSync(file);
   else fs.writeFileSync(file, content);
   return folder;
