@@ -23,6 +23,7 @@ RUN scripts/release/sqlite-binding.sh $TARGETARCH
 COPY tsconfig.json tsconfig.base.json LICENSE ./
 COPY core core
 COPY platform platform
+COPY backup backup
 COPY node node
 COPY operator operator
 COPY page page
@@ -49,6 +50,7 @@ WORKDIR /image
 RUN for file in dist/packages/*.js; do node "$file" || exit 1; done \
  && node dist/node/main.js --help >/dev/null \
  && node dist/operator/main.js --help >/dev/null \
+ && node dist/backup/index.js \
  && node dist/cli/main.js --help >/dev/null \
  && node dist/cli/main.js start --help >/dev/null \
  && node --input-type=module --eval "import { readPageFiles } from './dist/platform/http/page-files.js'; \

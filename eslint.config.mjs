@@ -61,7 +61,7 @@ export default defineConfig(
   },
   {
     // The service layer and the key restore are independent of the protocol.
-    files: ['node/{service,restore}/**/*.ts'],
+    files: ['node/{service,backup/restore}/**/*.ts'],
     rules: {
       'no-restricted-imports': [
         'error',
@@ -71,6 +71,20 @@ export default defineConfig(
               regex: '(^|/)(api|http)/|^(express|node:(https?|http2|net|tls))$',
               message: 'HTTP belongs in node/api, which parses requests and formats results.',
             },
+          ],
+        },
+      ],
+    },
+  },
+  {
+    // The backup library loads SQLite, which would slow down every command and is not in the CLI package.
+    files: ['cli/**/*.ts'],
+    rules: {
+      '@typescript-eslint/no-restricted-imports': [
+        'error',
+        {
+          patterns: [
+            { regex: '/backup/', allowTypeImports: true, message: 'Load backup/index.js with import().' },
           ],
         },
       ],

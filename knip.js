@@ -4,8 +4,7 @@ export default {
     '.': {
       entry: [
         '{node,operator,launcher,bench,page,test}/**/main.ts',
-        'node/**/*-{program,process}.ts',
-        'node/{take-back,restore/key-reader,restore/loader}.ts',
+        'node/{take-back,backup/child,backup/claim-program}.ts',
         'node/storage/{log/log-reader,log/log-writer,table/table-writer}.ts',
         'launcher/{restore,test-restore}.ts',
         'bench/{rates,profile/recorder,scan/reader}.ts',

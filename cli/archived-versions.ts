@@ -1,14 +1,10 @@
 /** Reads a key's version history from the log archive, for versions that the cluster has compacted. */
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
-import { existsSync } from 'node:fs';
-import path from 'node:path';
-import { createInterface } from 'node:readline';
+import { tmpdir } from 'node:os';
 import { inspect, InvalidRequestError, UnavailableError } from '../client/index.js';
 import type { Collection, ExpiryOptions, UndoResult } from '../client/index.js';
 import { runningClusterId } from './commands/backup.js';
-import { UsageError } from './exit-codes.js';
 import type { StoreOptions } from './connection/connection-options.js';
+import { privateFolder } from '../platform/private-folder.js';
 
 export interface ArchivedVersion {
   version: string;
@@ -23,8 +19,6 @@ export interface ArchivedVersion {
   expiring?: boolean;
 }
 
-const program = path.resolve(import.meta.dirname, '../node/backup/history-program.js');
-
 export interface ArchiveOptions extends StoreOptions {
   /** The cluster or timeline. Defaults to the running cluster, if the target has backups of it. */
   store?: string;
@@ -37,26 +31,25 @@ export async function* archivedVersions(
   options: ArchiveOptions,
   wanted?: string,
 ): AsyncGenerator<ArchivedVersion, void, undefined> {
-  // The standalone CLI package does not include the server code.
-  if (!existsSync(program))
-    throw new UsageError('this package reads no backups: use the image, or a clone of the repository');
-  const store =
-    options.store === undefined
-      ? `--default-store=${await runningClusterId(options)}`
-      : `--store=${options.store}`;
-  const version = wanted === undefined ? [] : [`--version=${wanted}`];
-  const words = [program, `--from=${place}`, `--key=${key}`, store, ...version];
-  const child = spawn(process.execPath, words, { stdio: ['ignore', 'pipe', 'inherit'] });
-  const closed = once(child, 'close') as Promise<[code: number | null]>;
+  const library = await import('../backup/index.js');
+  const { store = '' } = options;
+  const defaultStore = options.store === undefined ? await runningClusterId(options) : '';
   try {
-    for await (const line of createInterface({ input: child.stdout }))
-      yield JSON.parse(line) as ArchivedVersion;
-    const [code] = await closed;
-    if (code === 0) return;
-    const facts = { code: 'archive-unreadable', applied: 'nothing' } as const;
-    throw new UnavailableError(`The log in ${place} could not be read`, facts);
-  } finally {
-    child.kill();
+    const catalog = await library.BackupCatalog.open(await library.openTargetAt(place));
+    const workFolder = privateFolder(tmpdir(), 'kvorum-history-');
+    const versions = library.archivedVersions(catalog, { store, defaultStore }, Buffer.from(key), workFolder);
+    for await (const { epoch, seq, isDelete, contentType, value, logTimeMs, isExpiring } of versions) {
+      const version = `${epoch}-${seq}`;
+      const time = new Date(logTimeMs).toISOString();
+      const found = { version, deleted: isDelete, type: contentType, bytes: value.length, time };
+      if (wanted === undefined) yield found;
+      if (version !== wanted) continue;
+      yield { ...found, valueBase64: Buffer.from(value).toString('base64'), expiring: isExpiring };
+      return;
+    }
+  } catch (cause) {
+    const facts = { code: 'archive-unreadable', applied: 'nothing', cause } as const;
+    throw new UnavailableError(`The log in ${place} could not be read: ${(cause as Error).message}`, facts);
   }
 }
 

@@ -3,9 +3,9 @@
  * local cluster that performs the restore, and stops it once every partition is available. An interrupted
  * restore is resumed by rerunning the command or by running `npm start` on the directory.
  */
-import { spawnSync } from 'node:child_process';
 import { mkdirSync } from 'node:fs';
 import path from 'node:path';
+import { preflightRestore } from '../backup/index.js';
 import { failureIn, permanentFailureIn } from '../core/backup/restore-message.js';
 import { parseTarget } from '../core/backup/target-spec.js';
 import { formatWanted } from '../core/backup/wanted-restore.js';
@@ -30,7 +30,7 @@ const patienceMs = 15_000;
 const { values, given } = readRestoreSettings();
 passIdentityOn(values.backupIdentity);
 const folder = path.resolve(values.dataDir);
-const data = openFolder();
+const data = await openFolder();
 const cluster = new LocalCluster(await planFreePorts(), { restart: true, restartDelayMs: 500 }, progress(), {
   welcome: () => '',
   safe: () => '',
@@ -42,7 +42,7 @@ for (const signal of ['SIGINT', 'SIGTERM'] as const) {
 stopOnHangUp(() => void end(interruptedExitCode, ''));
 cluster.start();
 
-function openFolder(): DataFolder {
+async function openFolder(): Promise<DataFolder> {
   const { from, sourceCluster: store, backup, at, workers, replicationFactor } = values;
   const target = parseTarget(from) ?? { folder: from };
   const place = 'folder' in target ? { folder: path.resolve(target.folder) } : target;
@@ -51,7 +51,7 @@ function openFolder(): DataFolder {
   try {
     checkRestore(folder, wanted);
     // A resumed restore keeps the backup that it selected originally.
-    if (!isRestoreBegun(folder)) lookFor(wanted);
+    if (!isRestoreBegun(folder)) await lookFor(wanted);
     mkdirSync(folder, { recursive: true });
     noteRestore(folder, wanted);
     const shape = { workers, partitions: null, replicationFactor };
@@ -65,12 +65,16 @@ function openFolder(): DataFolder {
 }
 
 /** Checks that the options select a backup unambiguously. If not, exits before anything has been created. */
-function lookFor(wanted: string): void {
-  const program = path.resolve(import.meta.dirname, '../node/restore/choose-program.js');
-  const { status } = spawnSync(process.execPath, [program, wanted], { stdio: 'inherit' });
-  if (status === 0) return;
-  process.stderr.write('Nothing was restored, and nothing was made for it.\n');
-  process.exit(failureExitCode);
+async function lookFor(wanted: string): Promise<void> {
+  const report = (text: string) => process.stderr.write(`kvorum-restore: ${text}\n`);
+  try {
+    const description = await preflightRestore(wanted, (warning) => report(`warning: ${warning}`));
+    process.stdout.write(`restoring ${description}\n`);
+  } catch (error) {
+    report((error as Error).message);
+    process.stderr.write('Nothing was restored, and nothing was made for it.\n');
+    process.exit(failureExitCode);
+  }
 }
 
 /** Plans the processes on spare ports, because the damaged cluster may still be using the default ones. */

@@ -4,6 +4,9 @@
  * read, and deletes the cluster.
  *
  * Exits with 0 if the backup can be restored, 1 if it cannot, and 3 if the test could not be run.
+ *
+ * Do not move or rename this file. The operator writes its path into the Job, whose image may be from a
+ * different release than the operator.
  */
 import { spawn } from 'node:child_process';
 import type { ChildProcess } from 'node:child_process';
@@ -11,13 +14,22 @@ import { writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
+import {
+  BackupCatalog,
+  copyPoint,
+  DamagedBackup,
+  KeyReaderFailure,
+  KeySource,
+  openSerializedTarget,
+  openTarget,
+  RefusedSelection,
+} from '../backup/index.js';
+import type { KeyPart, KeyReaderTask } from '../backup/index.js';
 import { largestValueOptions } from '../platform/configuration/limit-settings.js';
 import { flag, text } from '../platform/configuration/setting.js';
 import { readableJson } from '../platform/http/readable-json.js';
 import { privateFolder } from '../platform/private-folder.js';
 import { readSettings, stopOnHangUp } from '../platform/program.js';
-import { KeyReader, KeyReaderFailure } from '../platform/restore/key-reader.js';
-import type { FoundSource, KeyPart, KeyReaderTask } from '../platform/restore/key-reader.js';
 import { readClusterView } from './cluster-view.js';
 import { peerPortDistance } from './config.js';
 import { restoreSettings } from './restore-settings.js';
@@ -64,7 +76,6 @@ const { values } = readSettings(program, settings, ({ from }) =>
 );
 const folder = privateFolder(values.scratch, 'kvorum-test-', []);
 const dataDir = path.join(folder, 'store');
-const reader = new KeyReader(path.resolve(import.meta.dirname, '../node/restore/key-reader.js'));
 let child: ChildProcess | null = null;
 for (const signal of ['SIGINT', 'SIGTERM'] as const) process.on(signal, () => void end(exitCodes.untried));
 stopOnHangUp(() => void end(exitCodes.untried));
@@ -79,21 +90,28 @@ try {
   };
   const isCopied = values.from.startsWith('{');
   const place = isCopied ? await copied(wanted) : values.from;
-  const found = await reader.begin({
+  const task = {
     // A copy contains only the selected point. Its latest point is therefore the right one.
     ...(isCopied ? { ...wanted, backup: wanted.atMs === null ? wanted.backup : '', atMs: null } : wanted),
-    ...{ target: place, isFullRestore: true, prefix: '', from: 0, workFolder: folder },
-  });
+    ...{ target: place, isFullRestore: true, prefix: '', from: 0, workFolder: path.join(folder, 'keys') },
+  };
+  const source = await KeySource.open(task, () => Date.now());
+  const { found } = source;
   backup = found.id;
-  const keys = await tryRestore(place, found);
+  const keys = await tryRestore(place, source);
   const seconds = Math.round((performance.now() - begunAt) / 1_000);
   const instant = found.instantMs === null ? null : new Date(found.instantMs).toISOString();
   tell({ backup: found.id, instant, keys, seconds, reason: '' });
   await end(exitCodes.good);
 } catch (error) {
-  const isBad = error instanceof NotRestored || (error instanceof KeyReaderFailure && !error.mayPass);
   tell({ backup, instant: null, keys: 0, seconds: 0, reason: (error as Error).message });
-  await end(isBad ? exitCodes.bad : exitCodes.untried);
+  await end(isBackupAtFault(error) ? exitCodes.bad : exitCodes.untried);
+}
+
+/** Returns whether an error shows that the backup cannot be restored, as opposed to a failure of the test. */
+function isBackupAtFault(error: unknown): boolean {
+  if (error instanceof KeyReaderFailure) return !error.mayPass;
+  return [NotRestored, DamagedBackup, RefusedSelection].some((kind) => error instanceof kind);
 }
 
 /**
@@ -106,15 +124,15 @@ async function copied({
   atMs,
 }: Pick<KeyReaderTask, 'store' | 'backup' | 'atMs'>): Promise<string> {
   const place = path.join(folder, 'copied');
-  const program = path.resolve(import.meta.dirname, '../node/backup/copy-program.js');
-  const wanted = JSON.stringify({ store, backup, at: atMs ?? undefined });
-  const { code, said } = await run(program, [values.from, wanted, place], process.env).ended;
-  if (code !== 0) throw new (code === exitCodes.bad ? NotRestored : Error)(said.trim());
+  const catalog = await BackupCatalog.open(await openSerializedTarget(values.from));
+  const wanted = { store, backup, ...(atMs === null ? {} : { at: atMs }) };
+  await copyPoint(catalog, wanted, await openTarget({ folder: place }));
   return place;
 }
 
-/** Restores the point that the reader has opened, and returns the number of keys that were compared. */
-async function tryRestore(from: string, { folder: backup, hasLog, instantMs }: FoundSource): Promise<number> {
+/** Restores the point that `source` has opened, and returns the number of keys that were compared. */
+async function tryRestore(from: string, source: KeySource): Promise<number> {
+  const { folder: backup, hasLog, instantMs } = source.found;
   // Pinned, because a running cluster keeps adding recovery points.
   const at = hasLog ? ['--at', new Date(instantMs ?? 0).toISOString()] : [];
   const chosen = ['--from', from, '--backup', backup, ...at];
@@ -133,8 +151,7 @@ async function tryRestore(from: string, { folder: backup, hasLog, instantMs }: F
   }
   const url = `http://${host}:${port + 1}`;
   let keys = 0;
-  for (let part = await reader.next(); part !== null; part = await reader.next())
-    keys += await compare(url, part);
+  for await (const part of source.parts()) keys += await compare(url, part);
   await writeAndRead(url);
   return keys;
 }
@@ -184,10 +201,10 @@ async function ask(url: string, method: string, body?: string): Promise<string> 
 }
 
 /** Spawns a script, resolved relative to this module, and captures the end of its output. */
-function run(name: string, options: readonly string[], env: NodeJS.ProcessEnv = environment) {
+function run(name: string, options: readonly string[]) {
   const started = spawn(process.execPath, [path.resolve(import.meta.dirname, name), ...options], {
     stdio: ['ignore', 'pipe', 'pipe'],
-    env,
+    env: environment,
   });
   child = started;
   let said = '';
@@ -219,7 +236,6 @@ function tell(told: Told): void {
 }
 
 async function end(code: number): Promise<never> {
-  reader.end();
   if (child !== null && child.exitCode === null && child.signalCode === null) {
     const closed = new Promise((resolve) => child?.once('close', resolve));
     child.kill('SIGTERM');

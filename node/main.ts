@@ -9,7 +9,7 @@ import { createApi } from './api/api.js';
 import { tlsOf } from './api/http/tls-of.js';
 import { createOpsServer } from './api/ops-server.js';
 import { exposeGateway } from './api/api-metrics.js';
-import { archivesOf } from './backup/own-archives.js';
+import { archivesOf, keyRestoresOf, restorerOf } from './backup/create-hosts.js';
 import { Gateway } from './coordinator/gateway.js';
 import { TcpControllers } from './peers/tcp-controllers.js';
 import { TcpListener } from './peers/tcp-listener.js';
@@ -24,10 +24,8 @@ import type { AsideWord } from './storage/put-aside.js';
 import { StoreLostData, ForeignStore, StoreLocked } from './storage/storage-error.js';
 import { takeBackIfAsked } from './storage/take-back.js';
 import { SharedInbox } from './peers/peer-inbox.js';
-import { keyRestoresOf } from './restore/own-key-restores.js';
-import { RestoredStore } from './restore/restored-store.js';
-import { restorerOf } from './restore/own-restorer.js';
-import type { StoreRestorer } from './restore/store-restorer.js';
+import { RestoredStore } from './backup/restore/staging-directory.js';
+import type { StoreRestorer } from './backup/restore/local-store-restorer.js';
 import { TracedReplicas } from './traces/traced-replicas.js';
 import { TracedStore } from './traces/traced-store.js';
 import { exposeStore } from './metrics/expose-store.js';
@@ -41,7 +39,7 @@ import { credentialsVariable, passIdentityOn } from '../platform/configuration/b
 import { LocalDoor } from '../platform/http/pod-door.js';
 import { SystemClock } from '../platform/time/clock.js';
 import { formatRunId, ownAbilities } from '../core/protocol/run-id.js';
-import { crc32 } from '../platform/crc32.js';
+import { checksum } from '../platform/checksum.js';
 import { EndOfTick } from '../platform/time/end-of-tick.js';
 import { listenOn } from '../platform/listen.js';
 import { createLogger, newLogCounts } from '../platform/logger.js';
@@ -161,7 +159,7 @@ async function run({ clusterId, warnings }: WorkerConfiguration): Promise<void> 
     restorer,
     archives: archivesOf({ id, logger, tablePath: store.paths.table, controllers, worker: () => worker }),
     keyRestores: keyRestoresOf(configuration, controllers, () => gateway),
-    checksum: crc32,
+    checksum,
     defer: endOfTick.defer,
     timesWrites: metrics.enabled,
     observe: ({ message, fields }) => logger.info(message, fields),
@@ -177,7 +175,7 @@ async function run({ clusterId, warnings }: WorkerConfiguration): Promise<void> 
     traces: tracer !== null,
     ...waysTo(peers),
     defer: endOfTick.defer,
-    checksum: crc32,
+    checksum,
   });
   const ticks = tickerOf(worker, gateway);
   const inbox: SharedInbox = new SharedInbox(worker, gateway, () => ticks.wake());

@@ -3,6 +3,8 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { constants } from 'node:os';
 import path from 'node:path';
 
+const stopSignals = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
+
 /**
  * Creates a directory that only the current user can access, and removes it when the process exits.
  *
@@ -12,10 +14,34 @@ import path from 'node:path';
 export function privateFolder(
   parent: string,
   prefix: string,
-  signals: readonly NodeJS.Signals[] = ['SIGINT', 'SIGTERM', 'SIGHUP'],
+  signals: readonly NodeJS.Signals[] = stopSignals,
 ): string {
-  for (const signal of signals) process.on(signal, () => process.exit(128 + constants.signals[signal]));
+  return createFolder(parent, prefix, signals).folder;
+}
+
+/** Like {@link privateFolder}, but removes the directory and the signal handlers as soon as `work` settles. */
+export async function withPrivateFolder<Result>(
+  parent: string,
+  prefix: string,
+  work: (folder: string) => Promise<Result>,
+): Promise<Result> {
+  const { folder, remove } = createFolder(parent, prefix, stopSignals);
+  try {
+    return await work(folder);
+  } finally {
+    remove();
+  }
+}
+
+function createFolder(parent: string, prefix: string, signals: readonly NodeJS.Signals[]) {
+  const exit = (signal: NodeJS.Signals) => process.exit(128 + constants.signals[signal]);
+  for (const signal of signals) process.on(signal, exit);
   const folder = mkdtempSync(path.join(parent, prefix));
-  process.on('exit', () => rmSync(folder, { recursive: true, force: true, maxRetries: 3 }));
-  return folder;
+  const remove = () => {
+    rmSync(folder, { recursive: true, force: true, maxRetries: 3 });
+    for (const signal of signals) process.off(signal, exit);
+    process.off('exit', remove);
+  };
+  process.on('exit', remove);
+  return { folder, remove };
 }

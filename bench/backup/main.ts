@@ -56,7 +56,7 @@ try {
   const made = await backUp();
   const slower = await besideWrites();
   await cluster.stop();
-  const restored = await costOf('node/restore/loader.js', 'launcher/restore.js', [
+  const restored = await costOf('--role=loader', 'launcher/restore.js', [
     ...['--from', backups, '--data-dir', path.join(folder, 'restored')],
   ]);
   process.exitCode = report(made, restored, slower) ? 0 : 1;
@@ -69,7 +69,7 @@ process.exit();
 function backUp(): Promise<Cost> {
   const controller = String(cluster.controller);
   const words = ['backup', '--to', backups, '--controller', controller];
-  return costOf('node/backup/archive-process.js', 'cli/main.js', words);
+  return costOf('--role=backup', 'cli/main.js', words);
 }
 
 /** Runs the script `name` to completion and measures the processes whose command line contains `worker`. */

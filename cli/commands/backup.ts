@@ -1,10 +1,14 @@
 /** The `backup` command, and the `verify` command for backup targets. */
-import { existsSync, statSync } from 'node:fs';
+import { statSync } from 'node:fs';
+import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
+import type { Verified } from '../../backup/index.js';
 import { AccessError, InvalidRequestError, UnavailableError } from '../../client/index.js';
 import { proveFolder } from '../../platform/access/folder-proof.js';
 import { identityProblem, passIdentityOn } from '../../platform/configuration/backup-identity-setting.js';
+import { readableJson } from '../../platform/http/readable-json.js';
+import { withPrivateFolder } from '../../platform/private-folder.js';
 import { runCommand } from '../subprocess.js';
 import { findController, isLoopback } from '../connection/controller-discovery.js';
 import type { ControllerOptions } from '../connection/controller-discovery.js';
@@ -36,8 +40,7 @@ const askMs = 5_000;
  * How long to keep polling an unresponsive controller. It still tracks the backup unless it has restarted.
  */
 const silenceMs = 30_000;
-const program = path.resolve(import.meta.dirname, '../../../node/backup/verify-program.js');
-const testProgram = path.resolve(import.meta.dirname, '../../../launcher/test-restore.js');
+const testProgram = path.resolve(import.meta.dirname, '../../launcher/test-restore.js');
 
 export async function backup(options: BackupCommandOptions): Promise<Ending> {
   if (options.place !== undefined)
@@ -173,14 +176,59 @@ export interface VerifyBackupOptions extends StoreOptions {
   backupIdentity?: string;
 }
 
-export async function verifyBackups(place: string, options: VerifyBackupOptions): Promise<number> {
-  // The standalone CLI package does not include the server code.
-  if (!existsSync(program))
-    throw new UsageError('this package reads no backups: use the image, or a clone of the repository');
+export async function verifyBackups(place: string, options: VerifyBackupOptions): Promise<Ending | number> {
+  const library = await import('../../backup/index.js');
   const exposed = identityProblem();
   if (exposed !== '') throw new UsageError(exposed);
   passIdentityOn(options.backupIdentity ?? '');
-  const { store, backup, at, all, restore, output } = options;
+  if (options.restore === true && options.all !== true) return runTestRestore(place, options);
+  const target = await library.openTargetAt(place).catch((error: unknown) => {
+    throw error instanceof library.InvalidTarget ? new UsageError(error.message, { cause: error }) : error;
+  });
+  const { store = '', backup = '', at, all = false, output } = options;
+  const onVerified = (verified: Verified) =>
+    process.stdout.write(output === 'json' ? readableJson(verified) : `${describeVerified(verified)}\n`);
+  const selection = { store, backup, all, ...(at === undefined ? {} : { at }) };
+  const { problems, warnings, ranges, unchecked } = await withPrivateFolder(
+    tmpdir(),
+    'kvorum-verify-',
+    (workFolder) => library.verifyTarget(target, { ...selection, workFolder, onVerified }),
+  );
+  for (const warning of warnings) say(`warning: ${warning}`);
+  for (const one of ranges)
+    say(
+      `verified recovery points of cluster ${one.store}: ${library.rangesText(one.ranges, library.timeText)}`,
+    );
+  if (unchecked > 0)
+    say(`other backups not checked: ${unchecked}. Use --all to verify every recovery point.`);
+  for (const problem of problems) say(`verification failed: ${problem}`);
+  if (problems.length > 0) return 'no';
+  return options.restore === true ? runTestRestore(place, options) : 'done';
+}
+
+function describeVerified({
+  id,
+  outcome,
+  at,
+  hasLog,
+  keys,
+  bytes,
+  partitions,
+  missingPartitions,
+}: Verified): string {
+  const size = `${partitions} partitions, ${(bytes / 1e6).toFixed(1)} MB`;
+  const locked = '; all hashes match, but decryption was not tested because no private key was given';
+  const what = keys === null ? size + locked : `${keys} keys in ${size}`;
+  if (outcome === 'good')
+    return `${id} is whole${hasLog ? ', and so is the log' : ''}: the store at ${at ?? ''}, ${what}`;
+  const missing =
+    missingPartitions.length === 0 ? '' : `; partitions missing: ${missingPartitions.join(' ')}`;
+  return `${id} is partial, it shows no one instant: ${what}${missing}`;
+}
+
+/** Restores the selected recovery point into a temporary cluster, and returns the exit code of the test. */
+async function runTestRestore(place: string, options: VerifyBackupOptions): Promise<number> {
+  const { store, backup, at, output } = options;
   const selection = Object.entries({
     from: place,
     store,
@@ -189,11 +237,6 @@ export async function verifyBackups(place: string, options: VerifyBackupOptions)
   })
     .filter(([, value]) => value !== undefined)
     .map(([name, value]) => `--${name}=${value}`);
-  const run = async (...words: string[]) => {
-    const command = [process.execPath, ...words, ...selection, ...(output === 'json' ? ['--json'] : [])];
-    return (await runCommand(command, { environment: {} })).code;
-  };
-  if (all !== true) return run(restore === true ? testProgram : program);
-  const code = await run(program, '--all');
-  return code === 0 && restore === true ? run(testProgram) : code;
+  const command = [process.execPath, testProgram, ...selection, ...(output === 'json' ? ['--json'] : [])];
+  return (await runCommand(command, { environment: {} })).code;
 }

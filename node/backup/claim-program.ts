@@ -1,4 +1,9 @@
-/** Entry point of the pod that serves a backup volume to the workers. See `claim-server.ts`. */
+/**
+ * Entry point of the pod that serves a backup volume to the workers. See `backup/targets/pvc-server.ts`.
+ *
+ * Do not move or rename this file. The operator writes its path into the pod, and during an upgrade or a
+ * rollback the pod's image is from a different release than the operator.
+ */
 import { keyProblems, keySettings } from '../../platform/configuration/key-settings.js';
 import { logSettings } from '../../platform/configuration/observability-settings.js';
 import { integer, text } from '../../platform/configuration/setting.js';
@@ -6,8 +11,8 @@ import { listenOn } from '../../platform/listen.js';
 import { createLogger, newLogCounts } from '../../platform/logger.js';
 import { endOnFailure, readSettings, stopOnSignals } from '../../platform/program.js';
 import { watchKeyFile } from '../../platform/stream/key-file.js';
-import { createClaimServer } from './claim-server.js';
-import { FolderTarget } from './folder-target.js';
+import { createClaimServer } from '../../backup/targets/pvc-server.js';
+import { FolderTarget } from '../../backup/targets/directory-target.js';
 
 const settings = {
   folder: text({ description: 'that it hands out', default: '/backups', placeholder: 'DIR' }),

@@ -2,20 +2,13 @@
  * The one form that keys and values have in every JSON body, of requests and of replies. Text stands there as
  * text; bytes that are not UTF-8 as `valueBase64` instead of `value`.
  */
-import { Buffer, isUtf8 } from 'node:buffer';
+import { Buffer } from 'node:buffer';
 import { KvorumError } from '../../core/errors.js';
 import type { Limits } from '../../core/limits.js';
-
-export type ValueFields = { value: string } | { valueBase64: string };
 
 const base64Text = /^[A-Za-z0-9+/]*={0,2}$/;
 const mediaType = /^[!#$%&'*+.^_`|~\w-]+\/[!#$%&'*+.^_`|~\w-]+ *(?:;[\x20-\x7e]*)?$/;
 const textLengthMax = 255;
-
-export function valueFields(bytes: Uint8Array): ValueFields {
-  const buffer = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
-  return isUtf8(bytes) ? { value: buffer.toString('utf8') } : { valueBase64: buffer.toString('base64') };
-}
 
 /** In seconds; nothing if the key does not end by itself, or that is not known. */
 export function timeLeft(ms = -1): { expiresIn?: number } {

@@ -9,7 +9,7 @@ import { open, readFile, rename } from 'node:fs/promises';
 import path from 'node:path';
 import { formatRing, RingJsonError, ringOf } from '../../core/ring/ring-json.js';
 import { ringNotesOf } from '../../core/ring/ring-notes.js';
-import { crc32 } from '../../platform/crc32.js';
+import { checksum } from '../../platform/checksum.js';
 import { ProcessLock } from '../../platform/process-lock.js';
 import { randomId } from '../../platform/random.js';
 import type { RingNotes } from '../../core/ring/ring-notes.js';
@@ -155,7 +155,7 @@ function formatStored(revision: Revision, record: RingRecord, notes: RingNotes):
  * the file.
  */
 function checksumOf(formatted: string): number {
-  return crc32(new TextEncoder().encode(formatted));
+  return checksum(new TextEncoder().encode(formatted));
 }
 
 /**

@@ -8,7 +8,7 @@ import { text } from './setting.js';
 /** Environment variable with the decryption key or its location. Child processes inherit it. */
 export const identityVariable = 'KVORUM_BACKUP_IDENTITY';
 
-/** Environment variable with the directory of the bucket credentials. See `node/backup/credentials.ts`. */
+/** Environment variable with the directory of the bucket credentials. See `backup/targets/s3-target.ts`. */
 export const credentialsVariable = 'KVORUM_BACKUP_CREDENTIALS';
 
 export const backupIdentitySetting = {

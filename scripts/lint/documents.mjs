@@ -6,7 +6,7 @@ import { pasteFaults, shellBlocks } from './shell-commands.mjs';
 
 const link = /\]\((?!https?:|mailto:)([^)#\s]*)(?:#([^)\s]+))?\)/g;
 const folders =
-  'bench|charts|cli|client|core|docs|examples|launcher|manifests|monitoring|node|operator|page|platform|scripts|test';
+  'backup|bench|charts|cli|client|core|docs|examples|launcher|manifests|monitoring|node|operator|page|platform|scripts|test';
 /** Matches a repository path in backticks, such as `core/ring`. */
 const namedPath = new RegExp(`\`((?:${folders})/[\\w./-]+)\``, 'g');
 /** Matches a shell command in inline code. */

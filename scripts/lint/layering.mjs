@@ -10,16 +10,29 @@ import path from 'node:path';
 const allowedLayers = {
   core: [],
   platform: ['core'],
-  node: ['core', 'platform'],
+  backup: ['core', 'platform'],
+  node: ['core', 'platform', 'backup'],
   operator: ['core', 'platform'],
   client: [],
   examples: [],
   page: ['core', 'client'],
-  launcher: ['core', 'platform'],
-  cli: ['platform', 'client', 'launcher'],
+  launcher: ['core', 'platform', 'backup'],
+  cli: ['platform', 'backup', 'client', 'launcher'],
   bench: ['core', 'platform', 'client'],
   monitoring: [],
-  test: ['core', 'platform', 'node', 'operator', 'client', 'page', 'launcher', 'cli', 'bench', 'monitoring'],
+  test: [
+    'core',
+    'platform',
+    'backup',
+    'node',
+    'operator',
+    'client',
+    'page',
+    'launcher',
+    'cli',
+    'bench',
+    'monitoring',
+  ],
 };
 
 const programs = ['node', 'operator', 'client', 'launcher', 'cli'];

@@ -28,19 +28,21 @@ for (const name of ['main', ...kubectlPlugins]) chmodSync(path.join(programs, `$
 copyFileSync(path.join(root, 'LICENSE'), path.join(root, 'cli/LICENSE'));
 
 function withoutServer(image) {
-  const message =
-    'kvorum: this package does not include the server. Start a cluster with Docker:\n' +
-    `  docker run --rm -p 127.0.0.1:7400-7404:7400-7404 ${image} start\n` +
-    'or in a clone of the repository:\n  npm start\n';
+  const messages = {
+    launcher:
+      'kvorum: this package does not include the server. Start a cluster with Docker:\n' +
+      `  docker run --rm -p 127.0.0.1:7400-7404:7400-7404 ${image} start\n` +
+      'or in a clone of the repository:\n  npm start\n',
+    backup: `kvorum: this package cannot read backups. Use the image ${image}, or a clone of the repository.\n`,
+  };
   return {
     name: 'without-server',
     setup({ onResolve, onLoad }) {
-      onResolve({ filter: /launcher\/(?:main|restore)\.js$/ }, () => ({
-        path: 'start',
-        namespace: 'no-server',
-      }));
-      onLoad({ filter: /^/, namespace: 'no-server' }, () => ({
-        contents: `process.stderr.write(${JSON.stringify(message)});\nprocess.exit(2);\n`,
+      const namespace = 'no-server';
+      onResolve({ filter: /launcher\/(?:main|restore)\.js$/ }, () => ({ path: 'launcher', namespace }));
+      onResolve({ filter: /backup\/index\.js$/ }, () => ({ path: 'backup', namespace }));
+      onLoad({ filter: /^/, namespace }, ({ path: name }) => ({
+        contents: `process.stderr.write(${JSON.stringify(messages[name])});\nprocess.exit(2);\nexport {};\n`,
       }));
     },
   };

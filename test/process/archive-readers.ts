@@ -1,12 +1,12 @@
 /** Runs each reader of a backup target in process. The private key is taken from the environment. */
-import { archivedVersions } from '../../node/backup/archived-history.js';
-import { BackupCatalog } from '../../node/backup/backup-catalog.js';
-import { FolderTarget } from '../../node/backup/folder-target.js';
-import { openTarget } from '../../node/backup/open-target.js';
-import type { WantedInstant } from '../../node/backup/store-at.js';
-import { verifyTarget } from '../../node/backup/verify.js';
-import type { VerifyOptions } from '../../node/backup/verify.js';
-import { KeySource } from '../../node/restore/key-source.js';
+import { archivedVersions } from '../../backup/read/key-history.js';
+import { BackupCatalog } from '../../backup/read/backup-catalog.js';
+import { FolderTarget } from '../../backup/targets/directory-target.js';
+import { openTarget } from '../../backup/targets/open-target.js';
+import type { WantedInstant } from '../../backup/read/point-in-time.js';
+import { verifyTarget } from '../../backup/verify/verify-target.js';
+import type { VerifyOptions } from '../../backup/verify/verify-target.js';
+import { KeySource } from '../../backup/read/key-source.js';
 import { newFolder } from '../storage/folder.js';
 import * as recorded from './recorded-archive.js';
 

@@ -1,8 +1,7 @@
 /** Tests verify and restore on intact targets in unusual states, derived from a recorded archive. */
-import { execFile, spawn } from 'node:child_process';
+import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import path from 'node:path';
-import { promisify } from 'node:util';
 import { afterEach, beforeEach, expect, it } from '@jest/globals';
 import type { StoredBackup } from '../../core/backup/choose-backup.js';
 import { encodeLogMark } from '../../core/backup/log-mark.js';
@@ -13,16 +12,17 @@ import { lifeOf } from '../../core/backup/restorable.js';
 import type { NamedMark } from '../../core/backup/restorable.js';
 import { formatWanted } from '../../core/backup/wanted-restore.js';
 import { partitionOf } from '../../core/ring/hash.js';
-import { BackupCatalog, timeText } from '../../node/backup/backup-catalog.js';
-import { listBackups } from '../../node/backup/backup-reader.js';
-import { FolderTarget } from '../../node/backup/folder-target.js';
-import { findMarks, readMark } from '../../node/backup/log-marks.js';
-import { verifyTarget } from '../../node/backup/verify.js';
-import type { VerifyOptions } from '../../node/backup/verify.js';
+import { BackupCatalog, timeText } from '../../backup/read/backup-catalog.js';
+import { listBackups } from '../../backup/read/backup-reader.js';
+import { FolderTarget } from '../../backup/targets/directory-target.js';
+import { findMarks, readMark } from '../../backup/read/restore-points.js';
+import { verifyTarget } from '../../backup/verify/verify-target.js';
+import type { VerifyOptions } from '../../backup/verify/verify-target.js';
 import { ProcessCluster } from './cluster.js';
 import { fixturesOf, unpackFixture } from '../support/release-fixtures.js';
 import type { FixtureRecord } from '../support/release-fixtures.js';
 import { newFolder, removeFolder } from '../storage/folder.js';
+import { preflightRestore } from '../../backup/verify/restore-preflight.js';
 
 const archive = fixturesOf('backup').find((name) => name.includes('3272f218')) ?? '';
 let folder: string;
@@ -99,14 +99,14 @@ it('warns about a partial backup that is newer than the latest recovery point', 
   const empty = { mark: null, partitions: [], files: [] };
   const manifest: Manifest = { ...newest.manifest, id, outcome: 'partial', ...times, ...empty };
   await target.put(`${lifeOf(newest.folder)}/backups/${id}/manifest.json`, encodeManifest(manifest));
-  const program = path.resolve(import.meta.dirname, '../../node/restore/choose-program.js');
-  const choose = (wanted: object) =>
-    promisify(execFile)(process.execPath, [
-      program,
-      formatWanted({ target: { folder }, ...latest, ...wanted }),
-    ]);
-  expect((await choose({})).stderr).toContain(`the partial backup ${id} is newer`);
-  expect((await choose({ at: lastMark.wallMs })).stderr).not.toContain('partial');
+  const warningsOf = async (wanted: object) => {
+    const warnings: string[] = [];
+    const request = formatWanted({ target: { folder }, ...latest, ...wanted });
+    await preflightRestore(request, (warning) => warnings.push(warning));
+    return warnings.join('\n');
+  };
+  expect(await warningsOf({})).toContain(`the partial backup ${id} is newer`);
+  expect(await warningsOf({ at: lastMark.wallMs })).not.toContain('partial');
 });
 
 it("skips another program's manifest in a directory named backups", async () => {

@@ -6,10 +6,10 @@ import path from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, it, jest } from '@jest/globals';
 import { partitionOf } from '../../core/ring/hash.js';
-import { BackupReader, listBackups } from '../../node/backup/backup-reader.js';
-import { FolderTarget } from '../../node/backup/folder-target.js';
-import { KeyedTarget, keysFor } from '../../node/backup/keyed-target.js';
-import { returnedRows } from '../../node/restore/returned-rows.js';
+import { BackupReader, listBackups } from '../../backup/read/backup-reader.js';
+import { FolderTarget } from '../../backup/targets/directory-target.js';
+import { KeyedTarget, keysFor } from '../../backup/targets/encrypted-target.js';
+import { returnedRows } from '../../backup/read/import-rows.js';
 import { ProcessCluster } from './cluster.js';
 
 jest.setTimeout(300_000);

@@ -5,12 +5,12 @@
 import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import path from 'node:path';
 import { parseLogMark } from '../../core/backup/log-mark.js';
-import { listBackups } from '../../node/backup/backup-reader.js';
-import { FolderTarget } from '../../node/backup/folder-target.js';
-import { findMarks } from '../../node/backup/log-marks.js';
-import { openTarget } from '../../node/backup/open-target.js';
-import { openStoreAt } from '../../node/backup/store-at.js';
-import type { WantedInstant } from '../../node/backup/store-at.js';
+import { listBackups } from '../../backup/read/backup-reader.js';
+import { FolderTarget } from '../../backup/targets/directory-target.js';
+import { findMarks } from '../../backup/read/restore-points.js';
+import { openTarget } from '../../backup/targets/open-target.js';
+import { openStoreAt } from '../../backup/read/point-in-time.js';
+import type { WantedInstant } from '../../backup/read/point-in-time.js';
 import { eventually, ProcessCluster } from './cluster.js';
 
 export const fileKinds = [

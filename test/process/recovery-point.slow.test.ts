@@ -3,9 +3,9 @@ import { mkdtemp, readdir, readFile, rename, rm } from 'node:fs/promises';
 import { getPriority, tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterAll, beforeAll, expect, it, jest } from '@jest/globals';
-import { FolderTarget } from '../../node/backup/folder-target.js';
-import { KeyedTarget } from '../../node/backup/keyed-target.js';
-import { openStoreAt } from '../../node/backup/store-at.js';
+import { FolderTarget } from '../../backup/targets/directory-target.js';
+import { KeyedTarget } from '../../backup/targets/encrypted-target.js';
+import { openStoreAt } from '../../backup/read/point-in-time.js';
 import { newPair } from '../../platform/age.js';
 import { eventually, ProcessCluster } from './cluster.js';
 
@@ -80,7 +80,7 @@ it('archives the log at the priority of the worker', async () => {
   const priorities: number[] = [];
   for (const child of children) {
     const command = await readFile(`/proc/${child}/cmdline`, 'utf8').catch(() => '');
-    if (command.includes('log-process')) priorities.push(getPriority(Number(child)));
+    if (command.includes('--role=log-archive')) priorities.push(getPriority(Number(child)));
   }
   expect(priorities).toEqual([getPriority(pid)]);
 });

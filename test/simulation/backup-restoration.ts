@@ -15,7 +15,7 @@ import type { RingRecord } from '../../core/ring/ring-record.js';
 import { newestFormat } from '../../core/ring/data-format.js';
 import { isNamedIn } from '../../core/ring/ring-record.js';
 import type { Restorer } from '../../node/ports.js';
-import { checksum } from '../../node/storage/checksum.js';
+import { checksum } from '../../platform/checksum.js';
 import type { HistoryCall } from './checkers/history.js';
 import { present } from './present.js';
 import { Restoration } from './restoration.js';

@@ -11,7 +11,7 @@ import { isAble } from '../../core/protocol/run-id.js';
 import type { PeerMessage } from '../../core/protocol/peer-message.js';
 import { isServing } from '../../core/replication/primary/read-lease.js';
 import { Gateway } from '../../node/coordinator/gateway.js';
-import { checksum } from '../../node/storage/checksum.js';
+import { checksum } from '../../platform/checksum.js';
 import type { WorkerEventNote } from '../../node/ports.js';
 import { Worker } from '../../node/worker.js';
 import { WorkerApi } from './applications/worker-api.js';

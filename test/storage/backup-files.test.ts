@@ -6,11 +6,11 @@ import Database from 'better-sqlite3';
 import { manifestName } from '../../core/backup/names.js';
 import { entryContent } from '../../core/protocol/entry.js';
 import { breakRule, mendRules } from '../../core/rules.js';
-import { BackupReader, listBackups } from '../../node/backup/backup-reader.js';
-import { publishManifest } from '../../node/backup/publish.js';
-import { TailFile } from '../../node/backup/tail-file.js';
-import { TargetFailure } from '../../node/backup/target.js';
-import type { Target } from '../../node/backup/target.js';
+import { BackupReader, listBackups } from '../../backup/read/backup-reader.js';
+import { publishManifest } from '../../backup/format/publish-manifest.js';
+import { TailFile } from '../../node/backup/log-tail-file.js';
+import { TargetFailure } from '../../backup/targets/target.js';
+import type { Target } from '../../backup/targets/target.js';
 import { ArchivedTable } from './archived-table.js';
 import { bytesOf, entry, textOf } from './entries.js';
 
@@ -296,7 +296,7 @@ describe('backup failure handling', () => {
   });
 
   it('accepts a gap in the entries only when `backup-without-gaps` is disabled', async () => {
-    const { Archiver } = await import('../../node/backup/archiver.js');
+    const { Archiver } = await import('../../node/backup/snapshot/backup-writer.js');
     const { packGroups } = await import('../../node/storage/entry-batch.js');
     const { entries } = await import('./entries.js');
     const source = archivedTable();

@@ -5,9 +5,9 @@
 import { readdirSync } from 'node:fs';
 import path from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from '@jest/globals';
-import { openTarget } from '../../node/backup/open-target.js';
-import { openStoreAt } from '../../node/backup/store-at.js';
-import type { WantedInstant } from '../../node/backup/store-at.js';
+import { openTarget } from '../../backup/targets/open-target.js';
+import { openStoreAt } from '../../backup/read/point-in-time.js';
+import type { WantedInstant } from '../../backup/read/point-in-time.js';
 import { fixturesOf, unpackFixture } from '../support/release-fixtures.js';
 import type { FixtureRecord, FixtureRows } from '../support/release-fixtures.js';
 import { newFolder, removeFolder } from './folder.js';

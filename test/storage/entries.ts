@@ -3,7 +3,7 @@ import { encodeEntry } from '../../core/protocol/entry.js';
 import type { Entry, EntryContent } from '../../core/protocol/entry.js';
 import type { LogCommand } from '../../core/protocol/log-command.js';
 import type Database from 'better-sqlite3';
-import { checksum } from '../../node/storage/checksum.js';
+import { checksum } from '../../platform/checksum.js';
 import { headBytes, readHead, readItems } from '../../node/storage/log/log-block.js';
 
 export function bytesOf(text: string): Uint8Array {

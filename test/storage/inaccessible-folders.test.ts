@@ -3,7 +3,7 @@ import { execFileSync } from 'node:child_process';
 import { chmodSync, mkdirSync } from 'node:fs';
 import path from 'node:path';
 import { expect, it } from '@jest/globals';
-import { FolderTarget } from '../../node/backup/folder-target.js';
+import { FolderTarget } from '../../backup/targets/directory-target.js';
 import { newFolder, removeFolder } from './folder.js';
 
 /** Runs in a child process, because permissions do not apply to root. It prints one outcome per target. */
@@ -46,7 +46,7 @@ it('skips unrelated directories with a warning, and fails on those that may hide
     cases.forEach(({ name, folder }) => chmodSync(path.join(folder, name), mode));
   setModes(0);
   try {
-    const module = path.resolve(import.meta.dirname, '../../node/backup/folder-target.js');
+    const module = path.resolve(import.meta.dirname, '../../backup/targets/directory-target.js');
     const words = ['--input-type=module', '-e', script, module, ...cases.map(({ folder }) => folder)];
     expect(JSON.parse(execFileSync(process.execPath, words, { encoding: 'utf8' }))).toEqual([
       ...unrelated.map(() => ({ names: ['file'], warnings: 1 })),

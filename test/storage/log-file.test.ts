@@ -3,7 +3,7 @@ import Database from 'better-sqlite3';
 import { breakRule, mendRules } from '../../core/rules.js';
 import type { LogCommand, LogResult } from '../../core/protocol/log-command.js';
 import { entryContent } from '../../core/protocol/entry.js';
-import { fieldsChecksum } from '../../node/storage/checksum.js';
+import { fieldsChecksum } from '../../platform/checksum.js';
 import { LogFile } from '../../node/storage/log/log-file.js';
 import { logMigrations } from '../../node/storage/log/log-schema.js';
 import { applicationIds, migrate } from '../../node/storage/schema-migration.js';

@@ -6,12 +6,12 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { expect } from '@jest/globals';
 import type { LogMark } from '../../core/backup/log-mark.js';
 import type { LogReport, LogReportOf } from '../../core/backup/log-message.js';
-import { LogArchiver } from '../../node/backup/log-archiver.js';
-import type { ToLogArchiver } from '../../node/backup/log-messages.js';
-import { LogRun } from '../../node/backup/log-run.js';
-import { publishManifest } from '../../node/backup/publish.js';
-import { openStoreAt } from '../../node/backup/store-at.js';
-import type { Target } from '../../node/backup/target.js';
+import { LogArchiver } from '../../node/backup/log/log-archiver.js';
+import type { ToLogArchiver } from '../../node/backup/log/log-archive-ipc.js';
+import { LogRun } from '../../node/backup/log/log-archive-session.js';
+import { publishManifest } from '../../backup/format/publish-manifest.js';
+import { openStoreAt } from '../../backup/read/point-in-time.js';
+import type { Target } from '../../backup/targets/target.js';
 import { ArchivedTable } from './archived-table.js';
 import { textOf } from './entries.js';
 

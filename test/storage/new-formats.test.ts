@@ -6,7 +6,7 @@ import { setUint32 } from '../../core/protocol/big-endian.js';
 import type { Entry } from '../../core/protocol/entry.js';
 import { newestFormat } from '../../core/ring/data-format.js';
 import { breakRule, mendRules } from '../../core/rules.js';
-import { checksum } from '../../node/storage/checksum.js';
+import { checksum } from '../../platform/checksum.js';
 import { LogFile } from '../../node/storage/log/log-file.js';
 import { logMigrations } from '../../node/storage/log/log-schema.js';
 import type { Migration } from '../../node/storage/schema-migration.js';

@@ -6,7 +6,7 @@ import { encodeRing } from '../../core/protocol/ring-payload.js';
 import { LogFile } from '../../node/storage/log/log-file.js';
 import { storeColumns } from '../../node/storage/log/log-columns.js';
 import { parseBlock } from '../../node/storage/table/reply-blocks.js';
-import { replyChecksum } from '../../node/storage/table/table-row.js';
+import { replyChecksum } from '../../platform/row-checksum.js';
 import { ringOf } from '../support/ring-of.js';
 import { crashImage, newFolder, open, removeFolder } from './folder.js';
 

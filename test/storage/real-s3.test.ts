@@ -1,10 +1,10 @@
 /** Tests backups against a real S3 server, which verifies signatures and paginates listings. */
 import { afterAll, afterEach, beforeAll, beforeEach, expect, it } from '@jest/globals';
-import { BackupReader, listBackups } from '../../node/backup/backup-reader.js';
-import { openTarget } from '../../node/backup/open-target.js';
-import { publishManifest } from '../../node/backup/publish.js';
-import { putChecked } from '../../node/backup/target.js';
-import type { Target } from '../../node/backup/target.js';
+import { BackupReader, listBackups } from '../../backup/read/backup-reader.js';
+import { openTarget } from '../../backup/targets/open-target.js';
+import { publishManifest } from '../../backup/format/publish-manifest.js';
+import { putChecked } from '../../backup/targets/target.js';
+import type { Target } from '../../backup/targets/target.js';
 import { describeWith } from '../support/needs.js';
 import { startVersityGateway } from '../support/versity-gateway.js';
 import type { VersityGateway } from '../support/versity-gateway.js';

@@ -1,10 +1,10 @@
 /** Test cases that every kind of backup target must pass. */
 import { expect, it } from '@jest/globals';
 import { filesStayMs, keepNothingMore } from '../../core/backup/retention.js';
-import { BackupReader, findBackups, listBackups } from '../../node/backup/backup-reader.js';
-import { survey } from '../../node/backup/survey.js';
-import { readWhole } from '../../node/backup/target.js';
-import type { Target } from '../../node/backup/target.js';
+import { BackupReader, findBackups, listBackups } from '../../backup/read/backup-reader.js';
+import { survey } from '../../backup/retention/prune-backups.js';
+import { readWhole } from '../../backup/targets/target.js';
+import type { Target } from '../../backup/targets/target.js';
 
 /** Defines the shared test cases. `open` must return an empty target. */
 export function targetCases(open: () => Promise<Target>, workFolder: () => string): void {

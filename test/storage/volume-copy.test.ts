@@ -1,6 +1,6 @@
 /**
- * Tests how a test restore fetches a backup from a PVC. Runs the processes of both pods, which share only the
- * cluster key.
+ * Tests how a test restore fetches a backup from a PVC. The server runs in its own process and shares only
+ * the cluster key.
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -8,13 +8,16 @@ import { writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { createInterface } from 'node:readline';
 import { expect, it } from '@jest/globals';
-import { BackupReader } from '../../node/backup/backup-reader.js';
-import { FolderTarget } from '../../node/backup/folder-target.js';
+import { BackupCatalog } from '../../backup/read/backup-catalog.js';
+import { BackupReader } from '../../backup/read/backup-reader.js';
+import { copyPoint } from '../../backup/read/copy-recovery-point.js';
+import { ClaimTarget, inheritedClusterKeys } from '../../backup/targets/pvc-target.js';
+import { FolderTarget } from '../../backup/targets/directory-target.js';
 import { newKeyLine } from '../../platform/stream/cluster-keys.js';
 import { textOf } from './entries.js';
 import { LoggedTable } from './logged-table.js';
 
-const programs = path.resolve(import.meta.dirname, '../../node/backup');
+const server = path.resolve(import.meta.dirname, '../../node/backup/claim-program.js');
 
 it('copies a backup from a PVC to a directory', async () => {
   const logged = new LoggedTable(1e6);
@@ -22,13 +25,11 @@ it('copies a backup from a PVC to a directory', async () => {
   const keyFile = path.join(source.folder, 'cluster.key');
   writeFileSync(keyFile, newKeyLine());
   const env = { ...process.env, KVORUM_CLUSTER_KEY_FILE: keyFile };
-  const run = (program: string, ...words: string[]) =>
-    spawn(process.execPath, [path.join(programs, program), ...words], {
-      stdio: ['ignore', 'pipe', 'inherit'],
-      env,
-    });
   const listening = ['--host', '127.0.0.1', '--port', '0', '--log-format', 'json'];
-  const volume = run('claim-program.js', '--folder', source.target.description, ...listening);
+  const volume = spawn(process.execPath, [server, '--folder', source.target.description, ...listening], {
+    stdio: ['ignore', 'pipe', 'inherit'],
+    env,
+  });
   try {
     source.write(0, { key: 'users/42' });
     source.apply(0);
@@ -39,13 +40,8 @@ it('copies a backup from a PVC to a directory', async () => {
     const claim = { name: 'nightly', folder: '/', host: '127.0.0.1', port };
     const copy = path.join(source.folder, 'copy');
     const backup = path.basename(source.backupFolder);
-    const copying = run(
-      'copy-program.js',
-      JSON.stringify({ claim }),
-      JSON.stringify({ store: 'c', backup }),
-      copy,
-    );
-    expect(await once(copying, 'close')).toEqual([0, null]);
+    const catalog = await BackupCatalog.open(new ClaimTarget(claim, inheritedClusterKeys(env)));
+    await copyPoint(catalog, { store: 'c', backup }, new FolderTarget(copy));
     const reader = await BackupReader.open(new FolderTarget(copy), source.backupFolder, source.folder);
     const restored = await reader.partition(0);
     expect([...restored.rows()].map(({ key }) => textOf(key))).toEqual(['users/42', 'users/43']);

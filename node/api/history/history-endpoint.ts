@@ -14,7 +14,7 @@ import { keyOf, parseQuery } from '../key-path.js';
 import type { SplitTarget } from '../key-path.js';
 import { flagIn } from '../keys/range-call.js';
 import { failureReply, jsonReply } from '../keys/range-reply.js';
-import { valueFields } from '../../service/row-form.js';
+import { valueFields } from '../../../platform/value-fields.js';
 
 const limitUsual = 100;
 const limitMax = 1_000;

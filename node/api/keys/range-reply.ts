@@ -6,7 +6,8 @@ import { problemReply } from '../../../platform/http/reply.js';
 import type { Reply } from '../../../platform/http/reply.js';
 import { formatVersion } from '../../service/versions.js';
 import { errorCodeOf, textOf } from '../kv-reply.js';
-import { timeLeft, valueFields } from '../../service/row-form.js';
+import { timeLeft } from '../../service/row-form.js';
+import { valueFields } from '../../../platform/value-fields.js';
 import type { ListCommand, ListResult } from '../../service/operations/list.js';
 
 export type RangeFailure = Exclude<RangeResult, { type: 'found' }>;

@@ -8,7 +8,7 @@ import type { AppendResult } from '../../service/operations/append.js';
 import type { IncrementCommand, IncrementResult } from '../../service/operations/increment.js';
 import type { ReleaseCommand, ReleaseResult } from '../../service/operations/release.js';
 import type { TransactionResult } from '../../service/operations/transaction.js';
-import { valueFields } from '../../service/row-form.js';
+import { valueFields } from '../../../platform/value-fields.js';
 import type { Rejected, TransactionFailure } from '../../service/store-operations.js';
 import { formatVersion } from '../../service/versions.js';
 import { causeTexts, errorCodeOf, receipt, textOf } from '../kv-reply.js';

@@ -4,7 +4,7 @@ import { problemReply } from '../../../platform/http/reply.js';
 import type { Reply } from '../../../platform/http/reply.js';
 import type { Change } from '../../watch/change.js';
 import { formatVersion } from '../../service/versions.js';
-import { valueFields } from '../../service/row-form.js';
+import { valueFields } from '../../../platform/value-fields.js';
 
 export function changeRow(change: Change, hasValue: boolean): object {
   const { key, kind, version, contentType, value } = change;

@@ -14,7 +14,7 @@ import {
 } from '../list-with-expiry.js';
 import type { ExpiringRow, PageReader } from '../list-with-expiry.js';
 import type { Caller, Operation, OperationContext } from '../operation.js';
-import { valueFields } from '../row-form.js';
+import { valueFields } from '../../../platform/value-fields.js';
 import { formatVersion } from '../versions.js';
 
 export interface ExportCommand {

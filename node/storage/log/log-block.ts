@@ -17,7 +17,7 @@
 import { assert } from '../../../core/assert.js';
 import type { Entry } from '../../../core/protocol/entry.js';
 import { getUint16, getUint32, setUint16, setUint32 } from '../../../core/protocol/big-endian.js';
-import { checksum, checksumOn } from '../checksum.js';
+import { checksum, checksumOn } from '../../../platform/checksum.js';
 import { StoreLostData } from '../storage-error.js';
 
 /** Size of a block. With SQLite's row header, it almost exactly fills a 4 KiB page. */

@@ -3,7 +3,7 @@
  * checksum of the others.
  */
 import type { AckMemory, EpochStart, PeerRun } from '../../../core/protocol/log-command.js';
-import { fieldsChecksum } from '../checksum.js';
+import { fieldsChecksum } from '../../../platform/checksum.js';
 import { StoreLostData } from '../storage-error.js';
 
 /** The single row that describes the local store. */

@@ -14,7 +14,7 @@ import { AssertionError, assert } from '../../../core/assert.js';
 import { parseEntry } from '../../../core/protocol/entry.js';
 import type { Entry } from '../../../core/protocol/entry.js';
 import type { LogCommand, LogResult, RecoveredStore } from '../../../core/protocol/log-command.js';
-import { checksum } from '../checksum.js';
+import { checksum } from '../../../platform/checksum.js';
 import { LogRecordReader } from './log-record-reader.js';
 import { execute } from './log-rules.js';
 import type { LogReplica } from './log-rules.js';

@@ -2,7 +2,7 @@
 import type Database from 'better-sqlite3';
 import type { StoreRun } from '../../../core/protocol/log-command.js';
 import { holds } from '../../../core/rules.js';
-import { fieldsChecksum } from '../checksum.js';
+import { fieldsChecksum } from '../../../platform/checksum.js';
 import { StoreLostData, ForeignStore } from '../storage-error.js';
 
 export interface OwnerRow {

@@ -4,7 +4,7 @@
 import type Database from 'better-sqlite3';
 import { parseEntry } from '../../../core/protocol/entry.js';
 import type { Entry } from '../../../core/protocol/entry.js';
-import { checksum } from '../checksum.js';
+import { checksum } from '../../../platform/checksum.js';
 import { entryBytes, readHead, readItems } from './log-block.js';
 import type { BlockHead, BlockItem } from './log-block.js';
 import { missingSlot } from './log-slots.js';

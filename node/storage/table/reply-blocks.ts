@@ -9,7 +9,7 @@ import { crc32 } from 'node:zlib';
 import type Database from 'better-sqlite3';
 import { scopeOf } from '../../../core/protocol/idempotency.js';
 import { StorageFailure } from '../storage-error.js';
-import type { StoredReply } from './table-row.js';
+import type { StoredReply } from '../../../platform/row-checksum.js';
 
 export type Reply = Omit<StoredReply, 'checksum'>;
 

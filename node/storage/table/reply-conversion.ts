@@ -6,8 +6,8 @@
  */
 import type Database from 'better-sqlite3';
 import { ReplyBlocks } from './reply-blocks.js';
-import { replyChecksum } from './table-row.js';
-import type { StoredReply } from './table-row.js';
+import { replyChecksum } from '../../../platform/row-checksum.js';
+import type { StoredReply } from '../../../platform/row-checksum.js';
 
 type ReplyRow = Omit<StoredReply, 'created'> & { created: number };
 

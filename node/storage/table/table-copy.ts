@@ -10,8 +10,10 @@ import Database from 'better-sqlite3';
 import { Writer } from '../../../core/protocol/wire.js';
 import { storageFailure } from '../storage-error.js';
 import { parseBlock } from './reply-blocks.js';
-import { copyRecordCodec, replyChecksum } from './table-row.js';
-import type { CopyRecord, StoredReply } from './table-row.js';
+import { copyRecordCodec } from './table-row.js';
+import { replyChecksum } from '../../../platform/row-checksum.js';
+import type { CopyRecord } from './table-row.js';
+import type { StoredReply } from '../../../platform/row-checksum.js';
 
 type RowColumns = [Uint8Array, number, number, string, Uint8Array, number];
 

@@ -3,7 +3,7 @@ import { Buffer } from 'node:buffer';
 import type Database from 'better-sqlite3';
 import { placeAfter, placeBehindAll } from '../../../core/protocol/key-range.js';
 import type { RangeRead, RangeRow, TableRange } from '../../../core/protocol/range-read.js';
-import { rowChecksum } from './table-row.js';
+import { rowChecksum } from '../../../platform/row-checksum.js';
 import type { RowColumns } from './table-row.js';
 
 type TogetherColumns = [partition: number, appliedSeq: number, keys: string];

@@ -9,7 +9,7 @@ import type { RememberedReply } from '../../ports.js';
 import { StorageFailure, isCorrupt, storageFailure } from '../storage-error.js';
 import { ReplyReader } from './reply-reader.js';
 import { TableRanges } from './table-range.js';
-import { rowChecksum } from './table-row.js';
+import { rowChecksum } from '../../../platform/row-checksum.js';
 
 type RowColumns = [epoch: number, seq: number, contentType: string, value: Uint8Array, checksum: number];
 

@@ -5,7 +5,7 @@
 import type Database from 'better-sqlite3';
 import { isCorrupt, storageFailure } from '../storage-error.js';
 import { isSoundBlock } from './reply-blocks.js';
-import { rowChecksum } from './table-row.js';
+import { rowChecksum } from '../../../platform/row-checksum.js';
 
 type RowColumns = [
   id: number,

@@ -2,7 +2,7 @@
  * Tracks the use of each slot: a partition's current rows, a staged snapshot, or discarded rows to delete.
  */
 import type Database from 'better-sqlite3';
-import { fieldsChecksum } from '../checksum.js';
+import { fieldsChecksum } from '../../../platform/checksum.js';
 import { StoreLostData } from '../storage-error.js';
 
 export interface TableReplica {

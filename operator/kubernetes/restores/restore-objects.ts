@@ -1,7 +1,7 @@
 /** Parses KvorumRestore objects and builds their status. */
 import { noKeys } from '../../../core/backup/key-restore-message.js';
 import type { KeyCounts } from '../../../core/backup/key-restore-message.js';
-import { restoredTexts } from '../../../platform/restore/restored-text.js';
+import { restoredTexts } from '../../../platform/restore-summary.js';
 import { nothingDone } from '../../backup/key-restores.js';
 import type { KeyRestoreProgress } from '../../backup/key-restores.js';
 import type { ApiObject, Condition } from '../api/api-objects.js';

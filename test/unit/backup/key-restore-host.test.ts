@@ -2,9 +2,10 @@
 import { afterEach, expect, it } from '@jest/globals';
 import type { KeyRestoreReport, KeyRestoreWork } from '../../../core/backup/key-restore-message.js';
 import { defaultLimits } from '../../../core/limits.js';
-import { KeyRestoreHost } from '../../../node/restore/key-restore-host.js';
-import { KeyReaderFailure } from '../../../platform/restore/key-reader.js';
-import type { KeyPart, KeyReaderTask } from '../../../platform/restore/key-reader.js';
+import { KeyRestoreHost } from '../../../node/backup/restore/key-restore-host.js';
+import { KeyReaderFailure } from '../../../backup/restore-keys.js';
+import type { KeyReaderTask } from '../../../backup/read/key-source.js';
+import type { KeyPart } from '../../../backup/restore-keys.js';
 import { MemoryStore } from '../../integration/api/memory-store.js';
 
 const order: KeyRestoreWork = {

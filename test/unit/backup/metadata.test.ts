@@ -7,10 +7,10 @@ import type { LogMark } from '../../../core/backup/log-mark.js';
 import { BadManifest, encodeManifest, parseManifest } from '../../../core/backup/manifest.js';
 import type { Manifest } from '../../../core/backup/manifest.js';
 import { encodeMetadata } from '../../../core/backup/metadata.js';
-import { verifyTarget } from '../../../node/backup/verify.js';
+import { verifyTarget } from '../../../backup/verify/verify-target.js';
 import { logMarkName } from '../../../core/backup/names.js';
-import { sha256Of, TargetFailure } from '../../../node/backup/target.js';
-import type { Target } from '../../../node/backup/target.js';
+import { sha256Of, TargetFailure } from '../../../backup/targets/target.js';
+import type { Target } from '../../../backup/targets/target.js';
 import { failedMutations } from '../../support/json-mutations.js';
 
 const file = {

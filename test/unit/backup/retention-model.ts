@@ -7,9 +7,9 @@ import type { LogMark } from '../../../core/backup/log-mark.js';
 import type { Manifest } from '../../../core/backup/manifest.js';
 import { backupIdOf, logMarkName } from '../../../core/backup/names.js';
 import type { Keep } from '../../../core/backup/retention.js';
-import { survey } from '../../../node/backup/survey.js';
-import { TargetFailure } from '../../../node/backup/target.js';
-import type { StoredFile, Target } from '../../../node/backup/target.js';
+import { survey } from '../../../backup/retention/prune-backups.js';
+import { TargetFailure } from '../../../backup/targets/target.js';
+import type { StoredFile, Target } from '../../../backup/targets/target.js';
 import { retentionPolicy } from '../../../operator/kubernetes/backups/plan-backups.js';
 
 export class MemoryTarget implements Target {

@@ -2,7 +2,7 @@ import { describe, expect, it } from '@jest/globals';
 import { encodeEntry } from '../../../core/protocol/entry.js';
 import type { Entry } from '../../../core/protocol/entry.js';
 import type { PartitionRecord, RingRecord } from '../../../core/ring/ring-record.js';
-import { checksum } from '../../../node/storage/checksum.js';
+import { checksum } from '../../../platform/checksum.js';
 import { keyBytes } from '../../simulation/client.js';
 import { ProtocolInvariants } from '../../simulation/checkers/protocol-invariants.js';
 import type { ReplicaBelief } from '../../simulation/checkers/protocol-invariants.js';

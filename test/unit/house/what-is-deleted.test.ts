@@ -9,7 +9,7 @@ import { ruleTexts } from '../../../core/rules.js';
 
 const root = path.resolve(import.meta.dirname, '../../../..');
 const page = readFileSync(path.join(root, 'docs/what-is-deleted.md'), 'utf8');
-const sources = ['core', 'node', 'operator', 'launcher', 'platform'].flatMap((folder) =>
+const sources = ['core', 'backup', 'node', 'operator', 'launcher', 'platform'].flatMap((folder) =>
   readdirSync(path.join(root, folder), { recursive: true, encoding: 'utf8' })
     .filter((name) => name.endsWith('.ts'))
     .map((name) => path.join(folder, name)),

@@ -6,7 +6,7 @@ import { Worker } from 'node:worker_threads';
 import { describe, expect, it } from '@jest/globals';
 import { EndOfTick } from '../../../platform/time/end-of-tick.js';
 import { arrivals } from '../../../platform/socket-bytes.js';
-import { crc32 } from '../../../platform/crc32.js';
+import { checksum } from '../../../platform/checksum.js';
 import { createLogger } from '../../../platform/logger.js';
 import { Shutdown } from '../../../platform/shutdown.js';
 import { ThreadClock } from '../../../platform/time/thread-clock.js';
@@ -18,9 +18,9 @@ function linesLogger(): { logger: Logger; lines: Record<string, unknown>[] } {
   return { logger: createLogger({ level: 'info', format: 'json', fields: { name: 'x' }, write }), lines };
 }
 
-describe('crc32', () => {
+describe('checksum', () => {
   it('matches the standard CRC-32 check value', () => {
-    expect(crc32(new TextEncoder().encode('123456789'))).toBe(0xcbf43926);
+    expect(checksum(new TextEncoder().encode('123456789'))).toBe(0xcbf43926);
   });
 });
 

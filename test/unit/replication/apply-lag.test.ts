@@ -6,7 +6,7 @@ import { describe, expect, it } from '@jest/globals';
 import { defaultLimits } from '../../../core/limits.js';
 import { encodeEntry } from '../../../core/protocol/entry.js';
 import type { Entry } from '../../../core/protocol/entry.js';
-import { checksum } from '../../../node/storage/checksum.js';
+import { checksum } from '../../../platform/checksum.js';
 import { entry, ScriptedWorker } from './harness.js';
 
 const largeBytes = 8 * 1024 * 1024;

@@ -22,7 +22,7 @@ import type { Replica } from '../../../core/replication/state/replica.js';
 import { encodeRing } from '../../../core/protocol/ring-payload.js';
 import { oldestFormat } from '../../../core/ring/data-format.js';
 import type { PartitionRecord, RingRecord, WorkerId } from '../../../core/ring/ring-record.js';
-import { checksum } from '../../../node/storage/checksum.js';
+import { checksum } from '../../../platform/checksum.js';
 import type { AccessKeeper, RememberedReply, Table } from '../../../node/ports.js';
 import { readModelRange } from '../../simulation/storage/model-range.js';
 import { Worker } from '../../../node/worker.js';

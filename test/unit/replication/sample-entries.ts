@@ -2,7 +2,7 @@
 import { encodeEntry } from '../../../core/protocol/entry.js';
 import type { Entry } from '../../../core/protocol/entry.js';
 import type { WriteOperation } from '../../../core/protocol/operation.js';
-import { checksum } from '../../../node/storage/checksum.js';
+import { checksum } from '../../../platform/checksum.js';
 
 const text = new TextEncoder();
 

@@ -6,7 +6,7 @@ import { describe, expect, it } from '@jest/globals';
 import { defaultLimits } from '../../../core/limits.js';
 import type { PeerMessageOf } from '../../../core/protocol/peer-message.js';
 import { Context } from '../../../core/replication/state/context.js';
-import { checksum } from '../../../node/storage/checksum.js';
+import { checksum } from '../../../platform/checksum.js';
 import { ScriptedWorker, voters } from './harness.js';
 
 const runId = 'run-1';

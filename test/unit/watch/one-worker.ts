@@ -3,7 +3,7 @@ import type { ChangesOutcome, ChangesRead } from '../../../core/protocol/changes
 import type { Entry } from '../../../core/protocol/entry.js';
 import type { Version } from '../../../core/protocol/operation.js';
 import type { LocalReplicas } from '../../../node/ports.js';
-import { checksum } from '../../../node/storage/checksum.js';
+import { checksum } from '../../../platform/checksum.js';
 import { ChangeAnswers } from '../../../node/watch/change-answers.js';
 import type { ChangeFeedOptions } from '../../../node/watch/change-feed.js';
 import { WatchHub } from '../../../node/watch/watch-hub.js';

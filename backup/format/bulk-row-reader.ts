@@ -1,0 +1,95 @@
+/**
+ * Reads the rows of a backup file in slices. SQLite returns all keys and values of a slice as one
+ * concatenated buffer, which is much cheaper than returning each separately.
+ */
+import type Database from 'better-sqlite3';
+import type { KeyRange } from '../../core/protocol/key-range.js';
+import { placeBehindAll } from '../../core/protocol/key-range.js';
+import { joinedRowChecksum } from '../../platform/row-checksum.js';
+
+export interface JoinedRow {
+  epoch: number;
+  seq: number;
+  contentType: string;
+  checksum: number;
+  keyBytes: number;
+  /** The key, immediately followed by the value. */
+  content: Uint8Array;
+}
+
+type Columns = [
+  epoch: number,
+  seq: number,
+  contentType: string,
+  checksum: number,
+  keyBytes: number,
+  valueBytes: number,
+];
+
+/** Size of a slice. Its last row may exceed the limit. */
+export const sliceBytes = 512 * 1024;
+
+const within = 'FROM rows WHERE id > ? AND id <= ? ORDER BY id';
+
+export class JoinedRows {
+  private readonly heads;
+  private readonly contents;
+  private readonly lengths;
+  private readonly bounds;
+
+  /** @param database - A partition file. Its row IDs are consecutive and in key order. */
+  constructor(database: Database.Database) {
+    const columns = 'epoch, seq, content_type, checksum, length(key), length(value)';
+    this.heads = database.prepare<[number, number], Columns>(`SELECT ${columns} ${within}`).raw();
+    this.contents = database
+      .prepare<[number, number], Uint8Array | null>(
+        `SELECT CAST(group_concat(content, '') AS BLOB) FROM (SELECT key || value AS content ${within})`,
+      )
+      .pluck();
+    this.lengths = database
+      .prepare<[number, number], number>(`SELECT length(key) + length(value) ${within}`)
+      .pluck();
+    this.bounds = database
+      .prepare<[Uint8Array, Uint8Array], [first: number | null, last: number]>(
+        'SELECT min(id), max(id) FROM rows WHERE key >= ? AND key < ?',
+      )
+      .raw();
+  }
+
+  /** Yields the rows with IDs in (`afterId`, `throughId`]. */
+  *slice(afterId: number, throughId: number): Generator<JoinedRow, void, undefined> {
+    const bytes = this.contents.get(afterId, throughId) ?? new Uint8Array(0);
+    let at = 0;
+    for (const columns of this.heads.all(afterId, throughId)) {
+      const [epoch, seq, contentType, checksum, keyBytes, valueBytes] = columns;
+      const content = bytes.subarray(at, (at += keyBytes + valueBytes));
+      yield { epoch, seq, contentType, checksum, keyBytes, content };
+    }
+  }
+
+  *range({ start, end }: KeyRange): Generator<JoinedRow, void, undefined> {
+    const [first, last] = this.bounds.get(start, end ?? placeBehindAll) ?? [null, 0];
+    if (first === null) return;
+    for (let after = first - 1; after < last;) {
+      const through = this.endOfSlice(after, last);
+      yield* this.slice(after, through);
+      after = through;
+    }
+  }
+
+  private endOfSlice(afterId: number, lastId: number): number {
+    let id = afterId;
+    let bytes = 0;
+    for (const length of this.lengths.iterate(afterId, lastId)) {
+      id += 1;
+      bytes += length;
+      if (bytes >= sliceBytes) break;
+    }
+    return id;
+  }
+}
+
+/** Returns whether the row matches its checksum. */
+export function isSound(partition: number, row: JoinedRow): boolean {
+  return joinedRowChecksum(partition, row, row.keyBytes, row.content) === row.checksum;
+}

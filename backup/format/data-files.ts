@@ -1,0 +1,78 @@
+/**
+ * Writes and reads backup data files, which are encrypted if the target has recipients. Metadata that must be
+ * readable without a private key, such as manifests, bypasses this module.
+ */
+import { Readable } from 'node:stream';
+import { AgeError, decrypted, encryptTo } from '../../platform/age.js';
+import { identityVariable } from '../../platform/configuration/backup-identity-setting.js';
+import { putChecked, TargetFailure } from '../targets/target.js';
+import type { Target } from '../targets/target.js';
+
+/** Name, size and hash of a file as stored in the target, after any encryption. */
+export interface StoredData {
+  name: string;
+  bytes: number;
+  sha256: string;
+}
+
+/** The conventional file extension of `age`. */
+const encryptedEnding = '.age';
+
+export function isEncrypted(name: string): boolean {
+  return name.endsWith(encryptedEnding);
+}
+
+/**
+ * Writes a data file and verifies it by reading it back. The returned name ends in `.age` if the file was
+ * encrypted.
+ *
+ * @throws TargetFailure
+ */
+export async function putData(target: Target, name: string, content: Uint8Array): Promise<StoredData> {
+  const recipients = target.keys?.recipients ?? [];
+  const isOpen = recipients.length === 0;
+  const stored = isOpen ? content : await encryptTo(recipients, content);
+  const storedName = isOpen ? name : name + encryptedEnding;
+  const sha256 = await putChecked(target, storedName, stored);
+  return { name: storedName, bytes: stored.length, sha256 };
+}
+
+/**
+ * Returns the decrypted content of a data file. The stream fails with an `AgeError` if an encrypted file was
+ * modified.
+ *
+ * @param passed - Receives the bytes as stored, before decryption.
+ * @throws TargetFailure if the target cannot be read or the private key is missing.
+ */
+export async function getData(
+  target: Target,
+  name: string,
+  passed: (part: Uint8Array) => void = () => undefined,
+): Promise<Readable> {
+  const identities = target.keys?.identities ?? [];
+  if (isEncrypted(name) && identities.length === 0)
+    throw new TargetFailure(
+      'refused',
+      `The backup is encrypted, and its private key is not here: --backup-identity or ${identityVariable} name ` +
+        'its file, and on Kubernetes it comes from the Secret CLUSTER-backup-identity.',
+    );
+  const stored = seenBy(passed, await target.get(name));
+  return Readable.from(isEncrypted(name) ? opened(identities, stored) : stored, { objectMode: false });
+}
+
+async function* seenBy(passed: (part: Uint8Array) => void, file: Readable): AsyncGenerator<Buffer> {
+  for await (const part of file as AsyncIterable<Buffer>) {
+    passed(part);
+    yield part;
+  }
+}
+
+async function* opened(identities: readonly string[], file: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
+  try {
+    yield* decrypted(identities, file);
+  } catch (error) {
+    if (!(error instanceof AgeError) || error.kind !== 'locked') throw error;
+    const reason = 'The backup was encrypted to other keys than the one that was given';
+    throw new TargetFailure('refused', `${reason} (${identityVariable}).`, { cause: error });
+  }
+}

@@ -1,0 +1,55 @@
+/**
+ * Pointers to the latest backup and the latest restore point of a timeline.
+ *
+ * A deleted manifest looks like an interrupted backup, and a deleted latest restore point looks like a
+ * cluster that stopped earlier. A pointer is written after the file that it references, so readers can detect
+ * the deletion.
+ */
+import { BadManifest, encodeMetadata, parseMetadata } from '../../core/backup/metadata.js';
+import { isSafePath, pathIn, pointerNames } from '../../core/backup/names.js';
+import { readWhole, TargetFailure } from '../targets/target.js';
+import type { Target } from '../targets/target.js';
+
+export type PointerKind = keyof typeof pointerNames;
+
+const schema = {
+  subject: 'The pointer',
+  format: 1,
+  checks: { name: (name: unknown) => typeof name === 'string' && isSafePath(name) && !name.includes('/') },
+  uncheckedMembers: [],
+};
+
+/**
+ * Records the latest backup or restore point. A failure of the target is ignored: the referenced file is
+ * already durable, and an outdated pointer only weakens the detection until the next write.
+ *
+ * @param timeline - The timeline directory within the target.
+ * @param name - The ID of the backup, or the file name of the restore point.
+ */
+export async function writePointer(
+  target: Target,
+  timeline: string,
+  kind: PointerKind,
+  name: string,
+): Promise<void> {
+  try {
+    await target.put(pathIn(timeline, pointerNames[kind]), encodeMetadata({ format: schema.format, name }));
+  } catch (error) {
+    if (!(error instanceof TargetFailure)) throw error;
+  }
+}
+
+/**
+ * Returns the name that a pointer file contains, or null if the file is corrupt or was deleted meanwhile.
+ *
+ * @throws {@link TargetFailure} if the target cannot be read.
+ */
+export async function readPointer(target: Target, file: string): Promise<string | null> {
+  try {
+    return (parseMetadata((await readWhole(target, file)).toString(), schema) as { name: string }).name;
+  } catch (error) {
+    if (error instanceof BadManifest || (error instanceof TargetFailure && error.kind === 'missing'))
+      return null;
+    throw error;
+  }
+}

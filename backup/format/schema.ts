@@ -1,0 +1,73 @@
+/** Format of backup data files: small gzip-compressed SQLite databases that `gunzip` and `sqlite3` can open. */
+
+/** SQLite `application_id` of each kind of file: 'KVpb' and 'KVpt'. */
+export const fileKinds = { partition: 0x4b567062, tail: 0x4b567074 } as const;
+export const schemaVersion = 1;
+
+/**
+ * Filter for the `entries` views. It hides internal keys (expiry times, job claims), which start with 0x00.
+ */
+const visible = `substr(key, 1, 1) <> x'00'`;
+const replyColumns = `epoch INTEGER NOT NULL,
+  idempotency_key TEXT NOT NULL,
+  kind TEXT NOT NULL,
+  created INTEGER NOT NULL,
+  digest INTEGER NOT NULL,
+  log_time REAL NOT NULL,
+  -- Of a transaction.
+  result BLOB`;
+
+export const schemas = {
+  partition: `
+CREATE TABLE about (
+  partition INTEGER NOT NULL,
+  part INTEGER NOT NULL,
+  -- No row is of a later one.
+  epoch INTEGER NOT NULL,
+  -- The rows are what was committed up to here.
+  seq INTEGER NOT NULL,
+  log_time REAL NOT NULL
+) STRICT;
+CREATE TABLE rows (
+  id INTEGER PRIMARY KEY,
+  key BLOB NOT NULL,
+  epoch INTEGER NOT NULL,
+  seq INTEGER NOT NULL,
+  content_type TEXT NOT NULL,
+  checksum INTEGER NOT NULL,
+  value BLOB NOT NULL
+) STRICT;
+CREATE TABLE replies (seq INTEGER PRIMARY KEY, ${replyColumns}) STRICT;
+CREATE VIEW entries AS
+SELECT CAST(key AS TEXT) AS key, epoch || '-' || seq AS version, content_type,
+  CAST(value AS TEXT) AS value, length(value) AS value_bytes
+FROM rows WHERE ${visible};`,
+  tail: `
+CREATE TABLE ranges (
+  partition INTEGER NOT NULL,
+  -- All that was committed after this, up to that.
+  after_seq INTEGER NOT NULL,
+  through_seq INTEGER NOT NULL
+) STRICT;
+CREATE TABLE changes (
+  id INTEGER PRIMARY KEY,
+  partition INTEGER NOT NULL,
+  epoch INTEGER NOT NULL,
+  seq INTEGER NOT NULL,
+  log_time REAL NOT NULL,
+  kind TEXT NOT NULL,
+  key BLOB NOT NULL,
+  content_type TEXT NOT NULL,
+  value BLOB NOT NULL
+) STRICT;
+CREATE TABLE replies (
+  id INTEGER PRIMARY KEY,
+  partition INTEGER NOT NULL,
+  seq INTEGER NOT NULL,
+  ${replyColumns}
+) STRICT;
+CREATE VIEW entries AS
+SELECT partition, CAST(key AS TEXT) AS key, epoch || '-' || seq AS version, kind, content_type,
+  CAST(value AS TEXT) AS value, datetime(log_time / 1000, 'unixepoch') AS log_time
+FROM changes WHERE ${visible} ORDER BY partition, seq;`,
+} as const;

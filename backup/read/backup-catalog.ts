@@ -1,0 +1,272 @@
+/**
+ * The entry point for every reader of a backup target: verify, full restore, prefix restore and archived
+ * history. It selects a recovery point, checks its files and, if they are corrupt, finds the latest point
+ * that is intact.
+ */
+import * as choose from '../../core/backup/choose-backup.js';
+import type { Refusal, Scope, StoredBackup, WantedInstant } from '../../core/backup/choose-backup.js';
+import type { LogMark } from '../../core/backup/log-mark.js';
+import type { BackupFile } from '../../core/backup/manifest.js';
+import { logFolder, pathIn } from '../../core/backup/names.js';
+import { formatInstant, lifeOf } from '../../core/backup/restorable.js';
+import type { Instant, LogStretch, NamedMark } from '../../core/backup/restorable.js';
+import { timelinesOf } from '../../core/backup/timelines.js';
+import type { Timeline } from '../../core/backup/timelines.js';
+import { getData, isEncrypted } from '../format/data-files.js';
+import { checkStoredFile, DamagedBackup, readFailure } from './downloaded-files.js';
+import { inAdvance } from './prefetch.js';
+import { marksAfter, requireMark, stretchesIn } from './restore-points.js';
+import type { ReadMark } from './restore-points.js';
+import { scanTarget } from './scan-target.js';
+import type { Target } from '../targets/target.js';
+
+/** No recovery point matches the request, or several do. This does not imply that the target is corrupt. */
+export class RefusedSelection extends Error {
+  override readonly name = 'RefusedSelection';
+
+  constructor(
+    message: string,
+    /** The target has no matching backup. That may change, for example when a volume is mounted. */
+    readonly isEmpty: boolean,
+  ) {
+    super(message);
+  }
+}
+
+export type RecoveryPoint = Pick<Instant, 'backup' | 'mark'>;
+
+/** A data file. Its name is relative to the target. */
+export type DataFile = Pick<BackupFile, 'name' | 'bytes' | 'sha256' | 'partitions'>;
+
+const hashedAtOnce = 4;
+
+export function timeText(wallMs: number): string {
+  return new Date(wallMs).toISOString();
+}
+
+/** A snapshot of a target's contents. Each restore point is read, and each data file hashed, at most once. */
+export class BackupCatalog {
+  private readonly stretches = new Map<string, Promise<LogStretch[]>>();
+  private readonly marks = new Map<string, Promise<LogMark>>();
+  private readonly hashed = new Map<string, Promise<void>>();
+
+  private constructor(
+    readonly target: Target,
+    readonly timelines: readonly Timeline[],
+    /** Problems that do not prevent a restore. */
+    readonly warnings: readonly string[],
+  ) {}
+
+  /** @throws TargetFailure if the target cannot be read. All asynchronous methods can throw it, too. */
+  static async open(target: Target): Promise<BackupCatalog> {
+    const scanned = await scanTarget(target);
+    return new BackupCatalog(target, timelinesOf(scanned), scanned.warnings);
+  }
+
+  /** Returns the timelines that the request refers to. @throws {@link RefusedSelection} */
+  scope(wanted: WantedInstant): Scope {
+    return this.accepted(choose.chooseScope(this.timelines, wanted, timeText));
+  }
+
+  /** Selects a recovery point and checks its metadata. Data files are not read. */
+  private async select(wanted: WantedInstant): Promise<Instant> {
+    const scope = this.scope(wanted);
+    const stretches = choose.usesLog(wanted) ? await this.stretchesOf(scope.timelines) : [];
+    const instant = this.accepted(choose.choosePoint(scope, stretches, wanted, timeText));
+    await this.marksOf(instant);
+    return instant;
+  }
+
+  /**
+   * Selects a recovery point and runs `check` on it. Corruption is reported together with the latest intact
+   * recovery point.
+   *
+   * @param check - Defaults to {@link checkFiles}.
+   * @throws {@link RefusedSelection}, {@link DamagedBackup}
+   */
+  async selectIntact(
+    wanted: WantedInstant,
+    check: (instant: Instant) => Promise<void> = (instant) => this.checkFiles(instant),
+  ): Promise<Instant> {
+    let selected = '';
+    try {
+      const instant = await this.select(wanted);
+      selected = formatInstant(instant);
+      await check(instant);
+      return instant;
+    } catch (error) {
+      throw await this.explain(error, wanted, selected);
+    }
+  }
+
+  /** Returns a warning if a request for the latest recovery point leaves out a newer partial backup. */
+  newerPartialWarning(wanted: WantedInstant, { wallMs }: Instant): string | null {
+    if (wanted.backup !== '' || wanted.at !== undefined) return null;
+    const newer = choose
+      .backupsOf(this.scope(wanted).timelines)
+      .find(({ manifest }) => manifest.outcome === 'partial' && manifest.begunAtMs > wallMs);
+    if (newer === undefined) return null;
+    const selection = `select it with --backup ${this.nameOf(newer)}`;
+    return `the partial backup ${newer.manifest.id} is newer than this recovery point and is not used; ${selection}`;
+  }
+
+  private accepted<T extends object>(outcome: T | Refusal): T {
+    if (!('refused' in outcome)) return outcome;
+    if (outcome.kind === 'damage') throw new DamagedBackup(outcome.refused);
+    throw new RefusedSelection(`${this.target.description}: ${outcome.refused}`, outcome.kind === 'empty');
+  }
+
+  /** Returns the contiguous log ranges of these timelines. */
+  async stretchesOf(timelines: readonly Timeline[]): Promise<LogStretch[]> {
+    const all: LogStretch[] = [];
+    for (const { folder, marks } of timelines)
+      all.push(...(await cached(this.stretches, folder, () => stretchesIn(this.target, folder, marks))));
+    return all;
+  }
+
+  /** Reads a restore point. @throws {@link DamagedBackup} if it is missing or corrupt. */
+  readonly readMark = (mark: Pick<NamedMark, 'name'>): Promise<LogMark> =>
+    cached(this.marks, mark.name, () => requireMark(this.target, mark));
+
+  /**
+   * Returns the restore points that restoring the point reads, newest first. @throws {@link DamagedBackup}
+   */
+  async marksOf({ backup, mark }: RecoveryPoint): Promise<ReadMark[]> {
+    if (mark === null) return [];
+    return marksAfter(backup.manifest, mark, this.marksBeside(backup), this.readMark);
+  }
+
+  /** Returns the restore points of the backup's timeline, oldest first. */
+  marksBeside(backup: StoredBackup): readonly NamedMark[] {
+    return this.timelines.find(({ folder }) => folder === lifeOf(backup.folder))?.marks ?? [];
+  }
+
+  /** Returns the data files that a restore of the point reads. @throws {@link DamagedBackup} */
+  async filesOf(point: RecoveryPoint): Promise<DataFile[]> {
+    const { folder, manifest } = point.backup;
+    const logged = (await this.marksOf(point)).flatMap(({ content }) => content.files);
+    return [
+      ...manifest.files.map((file) => ({ ...file, name: pathIn(folder, file.name) })),
+      ...logged.map((file) => ({ ...file, name: `${logFolder(lifeOf(folder))}/${file.name}` })),
+    ];
+  }
+
+  /**
+   * Compares the data files of the point with their SHA-256 hashes. This needs no private key.
+   *
+   * @param partitions - Limits the check to the files of these partitions.
+   * @throws {@link DamagedBackup}
+   */
+  async checkFiles(point: RecoveryPoint, partitions?: readonly number[]): Promise<void> {
+    const wanted = new Set(partitions);
+    const files = (await this.filesOf(point)).filter(
+      (file) => partitions === undefined || file.partitions.some((partition) => wanted.has(partition)),
+    );
+    const check = (file: DataFile) =>
+      cached(this.hashed, `${file.name} ${file.sha256}`, () => checkStoredFile(this.target, file));
+    for await (const _ of inAdvance(files, hashedAtOnce, check)) continue;
+  }
+
+  /**
+   * Checks that the private keys of this process can decrypt the point. It tries the smallest encrypted file
+   * of the backup and the newest one of the log, because the recipients may have changed in between.
+   *
+   * @throws TargetFailure of kind `refused` if a key is missing; {@link DamagedBackup}
+   */
+  async checkKeys(point: RecoveryPoint): Promise<void> {
+    const files = await this.filesOf(point);
+    const logged = files.splice(point.backup.manifest.files.length);
+    for (const candidates of [files.sort((a, b) => a.bytes - b.bytes), logged]) {
+      const file = candidates.find(({ name }) => isEncrypted(name));
+      if (file === undefined) continue;
+      try {
+        for await (const _ of await getData(this.target, file.name)) break;
+      } catch (error) {
+        throw await readFailure(this.target, file, error);
+      }
+    }
+  }
+
+  /**
+   * Returns the latest point, not after the requested one, whose metadata and files are intact. The result is
+   * a request that selects it. Returns null if there is no such point.
+   */
+  private async latestIntact(
+    wanted: WantedInstant,
+  ): Promise<{ request: WantedInstant; instant: Instant } | null> {
+    const { timelines, named } = this.scope(wanted);
+    const namedMs = named === undefined ? Infinity : choose.instantOfBackup(named).wallMs;
+    const limitMs = wanted.at ?? namedMs;
+    for (const backup of choose.backupsOf(timelines)) {
+      const { wallMs: baseMs } = choose.instantOfBackup(backup);
+      if (backup.manifest.outcome !== 'good' || baseMs > limitMs) continue;
+      const request = { store: '', backup: this.nameOf(backup) };
+      let best = await this.ifIntact(request);
+      if (best === null) continue;
+      // A prefix restore without a time must not be led to a point that includes the unwanted change.
+      if (wanted.isPrefixRestore === true && wanted.at === undefined) return best;
+      const marks = this.marksBeside(backup).filter(({ wallMs }) => wallMs > baseMs && wallMs <= limitMs);
+      // Each restore point depends on the earlier ones, so the intact ones form a prefix of the list.
+      for (let [low, high] = [0, marks.length - 1]; low <= high;) {
+        const middle = Math.ceil((low + high) / 2);
+        const found = await this.ifIntact({ ...request, at: marks[middle]?.wallMs ?? baseMs });
+        if (found === null) high = middle - 1;
+        else [best, low] = [found, middle + 1];
+      }
+      return best;
+    }
+    return null;
+  }
+
+  private async ifIntact(
+    request: WantedInstant,
+  ): Promise<{ request: WantedInstant; instant: Instant } | null> {
+    try {
+      const instant = await this.select(request);
+      await this.checkFiles(instant);
+      return { request, instant };
+    } catch (error) {
+      if (error instanceof DamagedBackup || error instanceof RefusedSelection) return null;
+      throw error;
+    }
+  }
+
+  /** Returns the value of `--backup` that selects exactly this backup. */
+  private nameOf({ folder, manifest: { id } }: StoredBackup): string {
+    const isUnique = !('refused' in choose.chooseScope(this.timelines, { store: '', backup: id }, timeText));
+    return isUnique ? id : folder;
+  }
+
+  /**
+   * Returns the error to report for a failed read. A {@link DamagedBackup} is extended with the latest intact
+   * recovery point; any other error is returned unchanged.
+   *
+   * @param failed - The point that was being read, as formatted by `formatInstant`. It is never suggested.
+   */
+  async explain(error: unknown, wanted: WantedInstant, failed = ''): Promise<unknown> {
+    if (!(error instanceof DamagedBackup)) return error;
+    const advice = await this.latestIntact(wanted).then(
+      (intact) => {
+        if (intact === null) return 'No intact recovery point was found.';
+        if (formatInstant(intact.instant) === failed) return 'Select an earlier recovery point.';
+        const { backup, at } = intact.request;
+        const options = `--backup ${backup}${at === undefined ? '' : ` --at ${timeText(at)}`}`;
+        return `The latest intact recovery point is ${timeText(intact.instant.wallMs)}; select it with ${options}`;
+      },
+      (failure: unknown) => `The search for an intact recovery point failed: ${(failure as Error).message}`,
+    );
+    return new DamagedBackup(`${shortened(error.message)} ${advice}`, { cause: error });
+  }
+}
+
+/** Messages to the controller are limited to 512 characters, and the advice at their end must fit. */
+function shortened(reason: string): string {
+  const half = 140;
+  return reason.length <= 2 * half ? reason : `${reason.slice(0, half)}...${reason.slice(-half)}`;
+}
+
+function cached<T>(cache: Map<string, T>, key: string, create: () => T): T {
+  const value = cache.get(key) ?? create();
+  cache.set(key, value);
+  return value;
+}

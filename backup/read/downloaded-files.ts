@@ -1,0 +1,145 @@
+/**
+ * Downloads backup files into a working directory, verifies their size and hash, and opens them. Corrupt
+ * files are detected here, before their data is used.
+ */
+import { createHash } from 'node:crypto';
+import { createWriteStream, rmSync } from 'node:fs';
+import { mkdir, rm } from 'node:fs/promises';
+import path from 'node:path';
+import { pipeline } from 'node:stream/promises';
+import { createGunzip } from 'node:zlib';
+import Database from 'better-sqlite3';
+import type { BackupFile } from '../../core/backup/manifest.js';
+import { pathIn } from '../../core/backup/names.js';
+import { AgeError } from '../../platform/age.js';
+import { fileKinds, schemaVersion } from '../format/schema.js';
+import { getData } from '../format/data-files.js';
+import { storedSha256, TargetFailure } from '../targets/target.js';
+import type { Target } from '../targets/target.js';
+
+/** A file of a recovery point is missing or corrupt. Retrying does not help. */
+export class DamagedBackup extends Error {
+  override readonly name = 'DamagedBackup';
+}
+
+type HashedFile = Pick<BackupFile, 'name' | 'sha256'>;
+
+function corrupt(name: string): DamagedBackup {
+  return new DamagedBackup(`${name} is truncated or corrupt: its SHA-256 hash does not match.`);
+}
+
+/**
+ * Compares a stored file with its hash, without decrypting it.
+ *
+ * @param file - Its name is relative to the target.
+ * @throws DamagedBackup, TargetFailure
+ */
+export async function checkStoredFile(target: Target, { name, sha256 }: HashedFile): Promise<void> {
+  const stored = await storedSha256(target, name).catch((error: unknown) => {
+    if (!(error instanceof TargetFailure) || error.kind !== 'missing') throw error;
+    throw new DamagedBackup(`${name} is missing.`, { cause: error });
+  });
+  if (stored !== sha256) throw corrupt(name);
+}
+
+/**
+ * Returns the error to report after reading a file failed. The hash decides whether the file is corrupt: a
+ * corrupt encryption header looks like a wrong key, and a full local disk must not look like corruption.
+ */
+export async function readFailure(target: Target, file: HashedFile, error: unknown): Promise<unknown> {
+  if (error instanceof TargetFailure && error.kind === 'unreachable') return error;
+  try {
+    await checkStoredFile(target, file);
+  } catch (failure) {
+    return failure;
+  }
+  const { code = '', message } = error as NodeJS.ErrnoException;
+  const isUndecodable = error instanceof AgeError || code.startsWith('Z_');
+  return isUndecodable
+    ? new DamagedBackup(`${file.name} cannot be decoded: ${message}.`, { cause: error })
+    : error;
+}
+
+export class FetchedFiles {
+  private readonly open = new Map<string, Database.Database>();
+
+  /**
+   * @param folder - Directory of the files, relative to the target.
+   * @param workFolder - Local directory for downloads, which `close` removes.
+   */
+  constructor(
+    private readonly target: Target,
+    private readonly folder: string,
+    private readonly workFolder: string,
+  ) {}
+
+  /**
+   * Downloads and opens a file, or returns the already open database. @throws DamagedBackup, TargetFailure
+   */
+  async database(file: BackupFile): Promise<Database.Database> {
+    const known = this.open.get(file.name);
+    if (known !== undefined) return known;
+    const database = new Database(await this.file(file));
+    database.pragma('journal_mode = OFF');
+    database.pragma('synchronous = OFF');
+    this.open.set(file.name, database);
+    const kind = database.pragma('application_id', { simple: true });
+    const version = database.pragma('user_version', { simple: true });
+    if (kind !== fileKinds[file.kind] || version !== schemaVersion)
+      throw new DamagedBackup(`${file.name} is not what its manifest says, or of a later release.`);
+    // A tail file is queried once per partition, so index it.
+    if (file.kind === 'tail')
+      for (const table of ['changes', 'replies', 'ranges'])
+        database.exec(`CREATE INDEX ${table}_of_partition ON ${table} (partition)`);
+    return database;
+  }
+
+  /**
+   * Downloads, decompresses and verifies a file, and returns its local path.
+   *
+   * @throws DamagedBackup, TargetFailure
+   */
+  async file(file: Pick<BackupFile, 'name' | 'bytes' | 'sha256'>): Promise<string> {
+    const place = this.placeOf(file);
+    await mkdir(this.workFolder, { recursive: true, mode: 0o700 });
+    await this.fetch(file, place);
+    return place;
+  }
+
+  private placeOf({ name }: Pick<BackupFile, 'name'>): string {
+    return path.join(this.workFolder, name.replace(/\.gz(\.age)?$/, '').replaceAll('/', '_'));
+  }
+
+  private async fetch(
+    { name, bytes, sha256 }: Pick<BackupFile, 'name' | 'bytes' | 'sha256'>,
+    place: string,
+  ): Promise<void> {
+    const hash = createHash('sha256');
+    let length = 0;
+    const measure = (part: Uint8Array) => {
+      hash.update(part);
+      length += part.length;
+    };
+    const stored = { name: pathIn(this.folder, name), sha256 };
+    try {
+      const content = await getData(this.target, stored.name, measure);
+      await pipeline(content, createGunzip(), createWriteStream(place, { mode: 0o600 }));
+    } catch (error) {
+      throw await readFailure(this.target, stored, error);
+    }
+    if (length !== bytes || hash.digest('hex') !== sha256) throw corrupt(stored.name);
+  }
+
+  /** Closes and deletes the local copy of a file. */
+  release(file: Pick<BackupFile, 'name'>): void {
+    this.open.get(file.name)?.close();
+    this.open.delete(file.name);
+    rmSync(this.placeOf(file), { force: true });
+  }
+
+  async close(): Promise<void> {
+    for (const database of this.open.values()) database.close();
+    this.open.clear();
+    await rm(this.workFolder, { recursive: true, force: true });
+  }
+}

@@ -1,0 +1,84 @@
+/**
+ * Converts the keys of a backup to `/v1/import` rows, for restoring them into a running cluster. State that a
+ * client cannot write is omitted: versions, idempotency records and job claims.
+ */
+import { Buffer } from 'node:buffer';
+import { keyText } from '../../core/protocol/entry.js';
+import { deadlineKey, parseDeadline } from '../../core/protocol/expiry.js';
+import type { Deadline } from '../../core/protocol/expiry.js';
+import { isDelay } from '../../core/protocol/job-records.js';
+import { rangeOfPrefix } from '../../core/protocol/key-range.js';
+import { claimKey } from '../../core/protocol/queue.js';
+import { holds } from '../../core/rules.js';
+import type { ReturnedRow } from '../restore-keys.js';
+import type { RestoredPartition } from './restored-partition.js';
+import type { StoredRow } from '../../platform/row-checksum.js';
+import { valueFields } from '../../platform/value-fields.js';
+
+export interface WantedKeys {
+  prefix: Uint8Array;
+  /** Time since the backup's recovery point, in milliseconds. */
+  passedMs: number;
+  /** The current wall-clock time. */
+  wallMs: number;
+  /**
+   * Called for each key that has expired by now. Such keys are skipped, because an old session or lock must
+   * not be revived.
+   */
+  ended: () => void;
+}
+
+type Source = Pick<RestoredPartition, 'rows' | 'logTime'>;
+
+/** Yields the import rows of one partition. Dependent keys follow all other keys. */
+export function* returnedRows(
+  source: Source,
+  { prefix, passedMs, wallMs, ended }: WantedKeys,
+): Generator<ReturnedRow, void, undefined> {
+  const range = rangeOfPrefix(prefix);
+  const deadlineOf = readDeadlines(source, prefix, deadlineKey);
+  const claimOf = readDeadlines(source, prefix, claimKey);
+  const rowOf = (row: StoredRow): ReturnedRow => {
+    const claim = claimOf(row);
+    const delayMs = claim !== undefined && isDelay(claim) ? claim.at - source.logTime - passedMs : 0;
+    return delayMs > 0
+      ? { ...formatRow(row), notBefore: new Date(wallMs + delayMs).toISOString() }
+      : formatRow(row);
+  };
+  let hasTied = false;
+  for (const row of source.rows(range)) {
+    const deadline = deadlineOf(row);
+    const leftMs = deadline === undefined ? null : deadline.at - source.logTime - passedMs;
+    if (deadline?.owner !== undefined) hasTied = true;
+    else if (leftMs === null || !holds('ended-stays-away')) yield rowOf(row);
+    else if (leftMs > 0) yield { ...rowOf(row), ttl: leftMs / 1_000 };
+    else ended();
+  }
+  if (!hasTied) return;
+  for (const row of source.rows(range)) {
+    const owner = deadlineOf(row)?.owner;
+    if (owner !== undefined) yield { ...rowOf(row), owner: Buffer.from(owner, 'latin1').toString('utf8') };
+  }
+}
+
+/**
+ * Returns a function that finds the expiry record of a row. A record for an earlier version does not apply.
+ */
+function readDeadlines(
+  source: Source,
+  prefix: Uint8Array,
+  internalKey: (key: Uint8Array) => Uint8Array,
+): (row: StoredRow) => Deadline | undefined {
+  const deadlines = new Map<string, Deadline>();
+  for (const { key, value } of source.rows(rangeOfPrefix(internalKey(prefix))))
+    deadlines.set(keyText(key), parseDeadline(value));
+  return ({ key, epoch, seq }) => {
+    const deadline = deadlines.size === 0 ? undefined : deadlines.get(keyText(internalKey(key)));
+    return deadline?.version.epoch === epoch && deadline.version.seq === seq ? deadline : undefined;
+  };
+}
+
+function formatRow({ key, value, contentType }: StoredRow): ReturnedRow {
+  const type = contentType === '' ? {} : { contentType };
+  return { key: Buffer.from(key).toString('utf8'), ...valueFields(value), ...type };
+}

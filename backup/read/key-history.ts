@@ -1,0 +1,113 @@
+/**
+ * Reads the version history of a key from the log archive, which reaches back much further than the workers'
+ * logs. Files are read lazily, newest first, so only as many are fetched as the caller consumes.
+ */
+import path from 'node:path';
+import Database from 'better-sqlite3';
+import type { WantedInstant } from '../../core/backup/choose-backup.js';
+import type { LoggedFile, LogMark } from '../../core/backup/log-mark.js';
+import { logFolder } from '../../core/backup/names.js';
+import { periodOf } from '../../core/backup/timelines.js';
+import type { Timeline } from '../../core/backup/timelines.js';
+import { deadlineKey } from '../../core/protocol/expiry.js';
+import { partitionOf } from '../../core/ring/hash.js';
+import type { BackupCatalog } from './backup-catalog.js';
+import { FetchedFiles } from './downloaded-files.js';
+import { inAdvance } from './prefetch.js';
+import { marksBackwards } from './restore-points.js';
+
+export interface ArchivedVersion {
+  epoch: number;
+  seq: number;
+  isDelete: boolean;
+  contentType: string;
+  value: Uint8Array;
+  /** Time of the change on the partition's log clock. */
+  logTimeMs: number;
+  /** The version had a TTL or an owner. */
+  isExpiring: boolean;
+}
+
+type ChangeColumns = [
+  epoch: number,
+  seq: number,
+  kind: 'put' | 'delete',
+  contentType: string,
+  value: Uint8Array,
+  logTime: number,
+];
+
+const filesAtOnce = 4;
+const changesSql = `SELECT epoch, seq, kind, content_type, value, log_time FROM changes
+  WHERE partition = ? AND key = ? ORDER BY seq DESC`;
+
+/**
+ * Yields the archived versions of a key, newest first, from all timelines that a restore would consider.
+ *
+ * @param workFolder - A private directory for decrypted files.
+ * @throws RefusedSelection; DamagedBackup on reaching a missing or corrupt file; TargetFailure
+ */
+export async function* archivedVersions(
+  catalog: BackupCatalog,
+  wanted: Pick<WantedInstant, 'store' | 'defaultStore'>,
+  key: Uint8Array,
+  workFolder: string,
+): AsyncGenerator<ArchivedVersion, void, undefined> {
+  const { timelines } = catalog.scope({ ...wanted, backup: '' });
+  for (const timeline of timelines.sort((a, b) => periodOf(b).toMs - periodOf(a).toMs))
+    yield* versionsOfTimeline(catalog, timeline, key, path.join(workFolder, 'history'));
+}
+
+async function* versionsOfTimeline(
+  { target, readMark }: BackupCatalog,
+  { folder, marks }: Timeline,
+  key: Uint8Array,
+  workFolder: string,
+): AsyncGenerator<ArchivedVersion, void, undefined> {
+  const fetched = new FetchedFiles(target, logFolder(folder), workFolder);
+  let lastSeq = Infinity;
+  try {
+    for await (const { content: mark } of marksBackwards(marks, readMark)) {
+      const found = await versionsIn(mark, key, fetched);
+      for (const version of found) {
+        // Files can overlap, so skip duplicates.
+        if (version.seq < lastSeq) yield version;
+        lastSeq = Math.min(lastSeq, version.seq);
+      }
+    }
+  } finally {
+    await fetched.close();
+  }
+}
+
+async function versionsIn(
+  { partitions, files }: LogMark,
+  key: Uint8Array,
+  fetched: FetchedFiles,
+): Promise<ArchivedVersion[]> {
+  const partition = partitionOf(key, partitions.length);
+  const own = files.filter((file) => file.partitions.includes(partition));
+  const versions: ArchivedVersion[] = [];
+  const fetch = async (file: LoggedFile) => ({ file, place: await fetched.file(file) });
+  for await (const { file, place } of inAdvance(own, filesAtOnce, fetch)) {
+    const database = new Database(place, { readonly: true });
+    const changes = database.prepare<[number, Uint8Array], ChangeColumns>(changesSql).raw();
+    const rows = changes.all(partition, key);
+    // The log entry of an expiring version also writes the key's expiry record.
+    const records = changes.all(partition, deadlineKey(key)).filter(([, , kind]) => kind === 'put');
+    const expiring = new Set(records.map(([, seq]) => seq));
+    database.close();
+    fetched.release(file);
+    for (const [epoch, seq, kind, contentType, value, logTimeMs] of rows)
+      versions.push({
+        epoch,
+        seq,
+        isDelete: kind === 'delete',
+        contentType,
+        value,
+        logTimeMs,
+        isExpiring: expiring.has(seq),
+      });
+  }
+  return versions.sort((a, b) => b.seq - a.seq);
+}

@@ -1,0 +1,192 @@
+/** Reads the keys of a backup in batches, for restoring them into a running cluster. */
+import { Buffer } from 'node:buffer';
+import type { WantedInstant } from '../../core/backup/choose-backup.js';
+import type { Manifest } from '../../core/backup/manifest.js';
+import { formatInstant } from '../../core/backup/restorable.js';
+import type { Instant } from '../../core/backup/restorable.js';
+import type { TargetSpec } from '../../core/backup/target-spec.js';
+import { hasTag, partitionOf } from '../../core/ring/hash.js';
+import type { KeyPart, ReturnedRow } from '../restore-keys.js';
+import { BackupCatalog } from './backup-catalog.js';
+import { KeyReaderFailure } from '../restore-keys.js';
+import { openTarget, openTargetAt } from '../targets/open-target.js';
+import { TargetFailure } from '../targets/target.js';
+import { StoreAt } from './point-in-time.js';
+import { returnedRows } from './import-rows.js';
+
+/** Selects the recovery point and the keys to read. */
+export interface KeyReaderTask {
+  /** The backup target, in its command-line form or parsed. */
+  target: string | TargetSpec;
+  /** ID of the source cluster; may be '' if the target has backups of only one cluster. */
+  store: string;
+  /** The cluster to use if `store` is empty and the target has backups of this cluster. */
+  defaultStore?: string;
+  /** Selects the recovery point as a full restore does, instead of by the rules of a prefix restore. */
+  isFullRestore?: boolean;
+  /**
+   * Verifies the hashes of all required files before the first key is returned, so that corruption cannot
+   * cause a partial restore.
+   */
+  checksFirst?: boolean;
+  /** Backup ID; '' selects the latest complete backup. */
+  backup: string;
+  /** Target time for point-in-time recovery, or null. The latest recovery point at or before it is used. */
+  atMs: number | null;
+  /** Only keys with this prefix are read. */
+  prefix: string;
+  /** Number of partitions to skip because they have already been restored. */
+  from: number;
+  /** A private directory for decrypted files. */
+  workFolder: string;
+}
+
+/** Describes the selected recovery point. */
+export interface FoundSource {
+  /** The backup ID. */
+  id: string;
+  clusterId: string;
+  /** The recovery point; null if the backup has no consistent cut. */
+  instantMs: number | null;
+  /** The directory of the backup within the target. */
+  folder: string;
+  /** Whether the log archive is replayed on top of the backup. */
+  hasLog: boolean;
+  /** Number of partitions to read. */
+  partitions: number;
+}
+
+/**
+ * Maximum number of rows per batch. Batches are small, so that decoding one does not delay a worker's
+ * clients.
+ */
+const rowsMax = 500;
+const lengthMax = 2 ** 18;
+
+export class KeySource {
+  private constructor(
+    private readonly catalog: BackupCatalog,
+    private readonly instant: Instant,
+    private readonly store: StoreAt,
+    private readonly task: KeyReaderTask,
+    private readonly partitions: readonly number[],
+    private readonly wall: () => number,
+  ) {}
+
+  /**
+   * Selects and opens the recovery point of a task.
+   *
+   * @param wall - Returns the time in milliseconds since the Unix epoch.
+   * @throws {@link KeyReaderFailure} if no recovery point matches, or the backup cannot be read.
+   */
+  static async open(task: KeyReaderTask, wall: () => number): Promise<KeySource> {
+    try {
+      return await KeySource.select(task, wall);
+    } catch (error) {
+      throw toReaderFailure(error);
+    }
+  }
+
+  private static async select(task: KeyReaderTask, wall: () => number): Promise<KeySource> {
+    const target = await (typeof task.target === 'string'
+      ? openTargetAt(task.target)
+      : openTarget(task.target));
+    const catalog = await BackupCatalog.open(target);
+    const needed = ({ backup }: Instant) => partitionsOf(backup.manifest, Buffer.from(task.prefix));
+    const instant = await catalog.selectIntact(requestOf(task), async (point) => {
+      if (task.checksFirst !== true) return;
+      await catalog.checkKeys(point);
+      await catalog.checkFiles(point, needed(point));
+    });
+    const partitions = needed(instant);
+    const store = await StoreAt.open(target, formatInstant(instant), task.workFolder, { partitions });
+    return new KeySource(catalog, instant, store, task, partitions, wall);
+  }
+
+  get found(): FoundSource {
+    const { id, clusterId, mark } = this.store.manifest;
+    const instantMs = mark === null ? null : this.store.instantMs;
+    const [folder, hasLog] = [this.instant.backup.folder, this.instant.mark !== null];
+    return { id, clusterId, instantMs, folder, hasLog, partitions: this.partitions.length };
+  }
+
+  /**
+   * Yields the keys in batches, at least one per partition to report progress.
+   *
+   * @throws {@link KeyReaderFailure} if the backup is corrupt or cannot be read.
+   */
+  async *parts(): AsyncGenerator<KeyPart, void, undefined> {
+    try {
+      yield* this.readParts();
+    } catch (error) {
+      const explained = this.catalog.explain(error, requestOf(this.task), formatInstant(this.instant));
+      throw toReaderFailure(await explained.catch((cause: unknown) => cause));
+    }
+  }
+
+  private async *readParts(): AsyncGenerator<KeyPart, void, undefined> {
+    let ended = 0;
+    for (const [index, partition] of this.partitions.entries()) {
+      if (index < this.task.from) continue;
+      const source = await this.store.partition(partition);
+      const wanted = {
+        prefix: Buffer.from(this.task.prefix),
+        // Measured per partition, so that the duration of a restore does not extend TTLs.
+        passedMs: Math.max(0, this.wall() - this.store.instantMs),
+        wallMs: this.wall(),
+        ended: () => void (ended += 1),
+      };
+      try {
+        let rows: ReturnedRow[] = [];
+        let length = 0;
+        for (const row of returnedRows(source, wanted)) {
+          rows.push(row);
+          length += row.key.length + (row.value ?? row.valueBase64 ?? '').length;
+          if (rows.length < rowsMax && length < lengthMax) continue;
+          yield { rows, done: index, ended };
+          [rows, length, ended] = [[], 0, 0];
+        }
+        yield { rows, done: index + 1, ended };
+        ended = 0;
+      } finally {
+        source.close();
+      }
+    }
+  }
+
+  close(): Promise<void> {
+    return this.store.close();
+  }
+}
+
+function toReaderFailure(cause: unknown): KeyReaderFailure {
+  const isTransient = cause instanceof TargetFailure && cause.kind !== 'missing';
+  return new KeyReaderFailure((cause as Error).message, isTransient, { cause });
+}
+
+function requestOf({
+  store,
+  defaultStore = '',
+  backup,
+  atMs,
+  isFullRestore = false,
+}: KeyReaderTask): WantedInstant {
+  return {
+    store,
+    defaultStore,
+    backup,
+    isPrefixRestore: !isFullRestore,
+    ...(atMs === null ? {} : { at: atMs }),
+  };
+}
+
+/**
+ * Returns the partitions that can contain keys with a prefix. A prefix with a hash tag maps to a single
+ * partition.
+ */
+function partitionsOf({ partitions, partitionCount }: Manifest, prefix: Uint8Array): number[] {
+  const all = partitions.map(({ partition }) => partition);
+  if (!hasTag(prefix)) return all;
+  const only = partitionOf(prefix, partitionCount);
+  return all.filter((partition) => partition === only);
+}

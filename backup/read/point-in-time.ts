@@ -1,0 +1,109 @@
+/**
+ * Reads a cluster's data as of a recovery point: a backup plus the archived log after it. Every kind of
+ * restore reads through this module.
+ */
+import type Database from 'better-sqlite3';
+import type { WantedInstant } from '../../core/backup/choose-backup.js';
+import type { LogMark } from '../../core/backup/log-mark.js';
+import type { Manifest } from '../../core/backup/manifest.js';
+import * as restorable from '../../core/backup/restorable.js';
+import { BackupCatalog } from './backup-catalog.js';
+import { BackupReader } from './backup-reader.js';
+import { closeFolded, foldLog } from './compacted-log.js';
+import { findMarks, marksAfter, requireMark } from './restore-points.js';
+import type { RestoredPartition } from './restored-partition.js';
+import type { Target } from '../targets/target.js';
+
+export type { WantedInstant };
+
+export interface StoreAtOptions {
+  /** Partitions that will be read. Defaults to all. */
+  partitions?: readonly number[];
+  /** Retention time of idempotency records, in milliseconds. Defaults to one hour. */
+  rememberMs?: number;
+}
+
+const usualRememberMs = 3_600_000;
+
+export class StoreAt {
+  private folded: Promise<Database.Database> | null = null;
+
+  private constructor(
+    private readonly reader: BackupReader,
+    /** Restore point up to which the log is replayed, or null if the backup alone is sufficient. */
+    private readonly mark: LogMark | null,
+    private readonly fold: (to: LogMark) => Promise<Database.Database>,
+  ) {}
+
+  /**
+   * Opens the recovery point `instant`, as written by `formatInstant`. @throws DamagedBackup, TargetFailure
+   */
+  static async open(
+    target: Target,
+    instant: string,
+    workFolder: string,
+    { partitions, rememberMs = usualRememberMs }: StoreAtOptions = {},
+  ): Promise<StoreAt> {
+    const { folder, mark: name } = restorable.parseInstant(instant);
+    const reader = await BackupReader.open(target, folder, workFolder);
+    const { manifest: backup } = reader;
+    const life = restorable.lifeOf(folder);
+    const read = (mark: { name: string }) => requireMark(target, mark);
+    const chain =
+      name === null ? [] : await marksAfter(backup, { name }, await findMarks(target, life), read);
+    const marks = chain.map(({ content }) => content);
+    return new StoreAt(reader, marks[0] ?? null, (to) => {
+      const wanted = partitions === undefined ? null : new Set(partitions);
+      return foldLog(target, { folder: life, to, marks, backup, partitions: wanted, rememberMs }, workFolder);
+    });
+  }
+
+  get instantMs(): number {
+    const { mark, endedAtMs } = this.manifest;
+    return this.mark?.wallMs ?? mark?.wallMs ?? endedAtMs;
+  }
+
+  /** Upper bound of all epochs allocated before the recovery point. */
+  get highestEpoch(): number {
+    return Math.max(this.manifest.highestEpoch, this.mark?.highestEpoch ?? 0);
+  }
+
+  /** Manifest of the base backup. */
+  get manifest(): Manifest {
+    return this.reader.manifest;
+  }
+
+  /**
+   * Opens a partition. The caller must close it, which deletes its downloaded row files.
+   *
+   * @throws DamagedBackup, TargetFailure
+   */
+  async partition(partition: number): Promise<RestoredPartition> {
+    const { mark } = this;
+    if (mark === null) return this.reader.partition(partition);
+    this.folded ??= this.fold(mark);
+    const tail = await this.folded;
+    const [epoch = 0, seq = 0] = mark.partitions[partition] ?? [];
+    return this.reader.partition(partition, { position: { partition, epoch, seq }, tail });
+  }
+
+  async close(): Promise<void> {
+    await this.folded?.then(closeFolded, () => undefined);
+    await this.reader.close();
+  }
+}
+
+/**
+ * Selects a recovery point, checks its files and opens it.
+ *
+ * @throws RefusedSelection, DamagedBackup, TargetFailure
+ */
+export async function openStoreAt(
+  target: Target,
+  wanted: WantedInstant,
+  workFolder: string,
+  options: StoreAtOptions = {},
+): Promise<StoreAt> {
+  const instant = await (await BackupCatalog.open(target)).selectIntact(wanted);
+  return StoreAt.open(target, restorable.formatInstant(instant), workFolder, options);
+}

@@ -1,0 +1,146 @@
+/** Finds the backups and restore points in a target. Unrelated files and directories are ignored. */
+import { basename, dirname } from 'node:path/posix';
+import type { StoredBackup } from '../../core/backup/choose-backup.js';
+import { BadManifest, parseManifest } from '../../core/backup/manifest.js';
+import type { Manifest } from '../../core/backup/manifest.js';
+import * as names from '../../core/backup/names.js';
+import { lifeOf } from '../../core/backup/restorable.js';
+import type { NamedMark } from '../../core/backup/restorable.js';
+import type { TargetContents, UnreadableBackup } from '../../core/backup/timelines.js';
+import { readPointer } from '../format/latest-pointer.js';
+import { inMarkOrder, namedMark } from './restore-points.js';
+import { readWhole, TargetFailure } from '../targets/target.js';
+import type { Target } from '../targets/target.js';
+
+export interface ScannedTarget extends TargetContents {
+  backups: StoredBackup[];
+  /** Problems that do not prevent a restore. */
+  warnings: string[];
+}
+
+/** File names by directory. */
+type Listing = Map<string, Set<string>>;
+
+/**
+ * Lists the target and reads all manifests and pointers.
+ *
+ * @param prefix - Limits the scan to names with this prefix.
+ * @throws {@link TargetFailure} if the target cannot be read.
+ */
+export async function scanTarget(target: Target, prefix = ''): Promise<ScannedTarget> {
+  const listing: Listing = new Map();
+  for await (const { name } of target.list(prefix)) addFile(listing, name);
+  const warnings: string[] = [];
+  const pointedTo = await followPointers(target, listing, warnings);
+  const backups: StoredBackup[] = [];
+  const unreadable: UnreadableBackup[] = [];
+  const marks = new Map<string, NamedMark[]>();
+  for (const [folder, files] of listing) {
+    const found = [...files].flatMap((name) => namedMark(`${folder}/${name}`) ?? []);
+    const isLog = found.length > 0 && folder === `${names.logFolder(lifeOf(folder))}/marks`;
+    const isBackup = files.has(names.manifestName) && looksLikeBackup(folder, files);
+    if (!isBackup && !files.has(names.expiredName) && [...files].some(names.isDataFileName))
+      warnings.push(
+        `skipped ${folder}: it has no manifest, so the backup is running, was interrupted or is damaged`,
+      );
+    if (!isLog && !isBackup) continue;
+    if (folder !== '.' && !names.isSafePath(folder)) {
+      warnings.push(`skipped ${folder}: directory names may contain only letters, digits, "_", "." and "-"`);
+    } else if (isLog) {
+      marks.set(lifeOf(folder), inMarkOrder(found));
+    } else {
+      const backup = await readBackup(target, folder, files, pointedTo.has(folder));
+      if (backup !== null && 'manifest' in backup) backups.push(backup);
+      else if (backup !== null && isCertainlyBackup(folder, files)) unreadable.push(backup);
+      else if (backup !== null) warnings.push(`skipped ${folder}: it has no backup files or usable manifest`);
+    }
+  }
+  backups.sort((a, b) => b.manifest.begunAtMs - a.manifest.begunAtMs);
+  return { backups, unreadable, marks, warnings };
+}
+
+function addFile(listing: Listing, name: string): void {
+  listing.set(dirname(name), (listing.get(dirname(name)) ?? new Set<string>()).add(basename(name)));
+}
+
+/** Adds the files that pointers reference to the listing, and returns their directories. */
+async function followPointers(target: Target, listing: Listing, warnings: string[]): Promise<Set<string>> {
+  const folders = new Set<string>();
+  for (const [timeline, files] of [...listing]) {
+    for (const kind of ['backup', 'mark'] as const) {
+      const pointer = names.pathIn(timeline, names.pointerNames[kind]);
+      if (!files.has(names.pointerNames[kind]) || !names.isSafePath(pointer)) continue;
+      const name = await readPointer(target, pointer);
+      if (name === null) {
+        warnings.push(`${pointer} is corrupt, so a deletion of the newest ${kind} cannot be detected`);
+        continue;
+      }
+      const folder = names.pathIn(timeline, kind === 'backup' ? `backups/${name}` : 'log/marks');
+      if (isOutdated(listing, kind, folder, name)) continue;
+      const file = kind === 'backup' ? names.manifestName : name;
+      // A running cluster may have written several files since the directory was listed.
+      if (listing.get(folder)?.has(file) !== true)
+        for await (const found of target.list(`${folder}/`)) addFile(listing, found.name);
+      addFile(listing, `${folder}/${file}`);
+      folders.add(folder);
+    }
+  }
+  return folders;
+}
+
+/** A pointer is outdated after a failed update or a downgrade. Retention may then have deleted its file. */
+function isOutdated(listing: Listing, kind: 'backup' | 'mark', folder: string, name: string): boolean {
+  if (kind === 'mark')
+    return [...(listing.get(folder) ?? [])].some((other) => other > name && other.endsWith('.json'));
+  if (listing.get(folder)?.has(names.expiredName) === true) return true;
+  return [...listing].some(
+    ([other, files]) => dirname(other) === dirname(folder) && other > folder && files.has(names.manifestName),
+  );
+}
+
+/** Distinguishes a backup from other software's `manifest.json`. */
+function looksLikeBackup(folder: string, files: ReadonlySet<string>): boolean {
+  return basename(dirname(folder)) === 'backups' || isCertainlyBackup(folder, files);
+}
+
+/** Returns whether the names alone identify a backup. Other software has `backups` directories, too. */
+function isCertainlyBackup(folder: string, files: ReadonlySet<string>): boolean {
+  return names.isBackupId(basename(folder)) || [...files].some(names.isDataFileName);
+}
+
+/** Returns null if retention deleted the backup after it was listed. */
+async function readBackup(
+  target: Target,
+  folder: string,
+  files: ReadonlySet<string>,
+  isPointedTo: boolean,
+): Promise<StoredBackup | UnreadableBackup | null> {
+  const file = names.pathIn(folder, names.manifestName);
+  const unreadable = (reason: string) => ({
+    folder,
+    begunAtMs: timeOfId(basename(folder)),
+    reason: `${file}: ${reason}`,
+  });
+  try {
+    const manifest = parseManifest((await readWhole(target, file)).toString());
+    if (!isMisplaced(folder, files, manifest)) return { folder, manifest };
+    return unreadable(`The manifest belongs to backup ${manifest.id} of cluster ${manifest.clusterId}.`);
+  } catch (error) {
+    if (error instanceof BadManifest) return unreadable(error.message);
+    if (!(error instanceof TargetFailure) || error.kind !== 'missing') throw error;
+    return isPointedTo ? unreadable('The manifest of the newest backup is missing.') : null;
+  }
+}
+
+/** Returns whether the manifest is neither in its original directory nor next to any of its files. */
+function isMisplaced(folder: string, files: ReadonlySet<string>, manifest: Manifest): boolean {
+  const isOriginal =
+    basename(folder) === manifest.id &&
+    `/${folder}`.includes(`/${names.storeFolder(manifest.clusterId, manifest.life, '')}`);
+  return !isOriginal && manifest.files.length > 0 && !manifest.files.some(({ name }) => files.has(name));
+}
+
+function timeOfId(id: string): number | null {
+  const wallMs = names.isBackupId(id) ? Date.parse(id.replace(/-(\d\d)-(\d\dZ)$/, ':$1:$2')) : NaN;
+  return Number.isNaN(wallMs) ? null : wallMs;
+}

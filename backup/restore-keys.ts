@@ -1,0 +1,96 @@
+/**
+ * Restores keys from a backup into a running cluster. The CLI writes them through the client API, and a worker
+ * through its service layer. Workers import this module, so it must not load the code that reads backups.
+ */
+import { setTimeout as pause } from 'node:timers/promises';
+import { namedMax } from '../core/backup/key-restore-message.js';
+import type { RestoredKeys } from '../platform/restore-summary.js';
+
+/** A restored row, in the format that `/v1/import` accepts. */
+export interface ReturnedRow {
+  key: string;
+  value?: string;
+  valueBase64?: string;
+  contentType?: string;
+  /** Remaining TTL in seconds. */
+  ttl?: number;
+  /** The owner key, whose deletion cascades to this key. */
+  owner?: string;
+  /** The time at which a delayed job becomes available, in RFC 3339 format. */
+  notBefore?: string;
+}
+
+/** One batch of restored rows. */
+export interface KeyPart {
+  rows: ReturnedRow[];
+  /** Number of partitions that are complete after this batch. */
+  done: number;
+  /** Number of keys skipped since the previous batch because they have expired. */
+  ended: number;
+}
+
+/** The backup cannot be read. The message is meant for the user. */
+export class KeyReaderFailure extends Error {
+  override readonly name = 'KeyReaderFailure';
+
+  constructor(
+    message: string,
+    /** Whether the failure is transient, so that a retry may succeed. */
+    readonly mayPass: boolean,
+    options?: ErrorOptions,
+  ) {
+    super(message, options);
+  }
+}
+
+/** The first few keys of each outcome that indicates a difference between the backup and the cluster. */
+type KeySamples = Record<'created' | 'replaced' | 'kept', readonly string[]>;
+
+/** The cumulative result of a key restore. */
+export interface KeyRestoreTotals {
+  counts: RestoredKeys;
+  samples: KeySamples;
+}
+
+/** The result of writing one batch. */
+export interface BatchResult {
+  counts: Omit<RestoredKeys, 'ended'>;
+  samples: KeySamples;
+}
+
+/** The destination of a key restore. */
+export interface KeySink {
+  /** Writes a non-empty batch. A source yields dependent keys after their owners. */
+  write(rows: readonly ReturnedRow[]): Promise<BatchResult>;
+  /** Called after each batch with the totals so far and the number of completed partitions. */
+  onProgress(totals: KeyRestoreTotals, partitionsDone: number): void;
+}
+
+/**
+ * Writes every batch of `source` to `sink`, and returns the totals. Pauses after each write for as long as it
+ * took, which leaves half of the time to other clients. Errors of the source and the sink are passed on.
+ */
+export async function restoreKeys(source: AsyncIterable<KeyPart>, sink: KeySink): Promise<KeyRestoreTotals> {
+  let totals: KeyRestoreTotals = {
+    counts: { created: 0, replaced: 0, equal: 0, kept: 0, ownerless: 0, ended: 0 },
+    samples: { created: [], replaced: [], kept: [] },
+  };
+  for await (const { rows, done, ended } of source) {
+    const startedAtMs = performance.now();
+    totals = { ...totals, counts: { ...totals.counts, ended: totals.counts.ended + ended } };
+    if (rows.length > 0) totals = addBatch(totals, await sink.write(rows));
+    sink.onProgress(totals, done);
+    await pause(performance.now() - startedAtMs);
+  }
+  return totals;
+}
+
+function addBatch(totals: KeyRestoreTotals, batch: BatchResult): KeyRestoreTotals {
+  const counts = { ...totals.counts };
+  for (const outcome of ['created', 'replaced', 'equal', 'kept', 'ownerless'] as const)
+    counts[outcome] += batch.counts[outcome];
+  const samples = { ...totals.samples };
+  for (const outcome of ['created', 'replaced', 'kept'] as const)
+    samples[outcome] = [...samples[outcome], ...batch.samples[outcome]].slice(0, namedMax);
+  return { counts, samples };
+}

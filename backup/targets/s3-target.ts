@@ -1,0 +1,147 @@
+/**
+ * Backup target in an S3 bucket. It uses only operations that every S3-compatible server supports: put, get,
+ * list and single-object delete. Credentials come from the AWS SDK's default provider chain.
+ */
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import path from 'node:path';
+import { Readable } from 'node:stream';
+import {
+  DeleteObjectCommand,
+  GetObjectCommand,
+  ListObjectsV2Command,
+  PutObjectCommand,
+  S3Client,
+} from '@aws-sdk/client-s3';
+import type { S3ClientConfig } from '@aws-sdk/client-s3';
+import { describeTarget } from '../../core/backup/target-spec.js';
+import type { S3Place } from '../../core/backup/target-spec.js';
+import { credentialsVariable } from '../../platform/configuration/backup-identity-setting.js';
+import { TargetFailure } from './target.js';
+import type { FailureKind, StoredFile, Target } from './target.js';
+
+const connectMs = 5_000;
+/** Socket idle timeout. */
+const silenceMs = 30_000;
+const attemptsMax = 5;
+const usualRegion = 'us-east-1';
+
+/** Errors that a retry cannot fix. */
+const lasting = new Set([
+  ...['AccessDenied', 'InvalidAccessKeyId', 'SignatureDoesNotMatch', 'NoSuchBucket', 'InvalidBucketName'],
+  ...['CredentialsProviderError', 'RequestTimeTooSkewed', 'AccountProblem', 'PermanentRedirect'],
+]);
+
+export class S3Target implements Target {
+  readonly description: string;
+  private client: S3Client;
+  private readonly bucket: string;
+  private readonly prefix: string;
+
+  constructor(private readonly place: S3Place) {
+    // Suppress the SDK's Node.js deprecation warning, which a user who restores a cluster cannot act on.
+    process.env.AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED ??= 'true';
+    const { bucket, prefix } = place;
+    this.description = describeTarget({ s3: place });
+    this.bucket = bucket;
+    this.prefix = prefix === '' ? '' : `${prefix}/`;
+    this.client = this.newClient({ connectionTimeout: connectMs, socketTimeout: silenceMs });
+  }
+
+  private newClient(requestHandler: S3ClientConfig['requestHandler']): S3Client {
+    const { region, endpoint } = this.place;
+    useCredentials();
+    return new S3Client({
+      region: region === '' ? (process.env.AWS_REGION ?? usualRegion) : region,
+      // Servers other than AWS rarely support virtual-hosted-style addressing.
+      ...(endpoint === '' ? {} : { endpoint, forcePathStyle: true }),
+      maxAttempts: attemptsMax,
+      requestHandler,
+      // Some servers reject the SDK's default checksum headers. Uploads are verified by reading them back.
+      requestChecksumCalculation: 'WHEN_REQUIRED',
+      responseChecksumValidation: 'WHEN_REQUIRED',
+    });
+  }
+
+  async put(name: string, content: Uint8Array): Promise<void> {
+    const place = { Bucket: this.bucket, Key: this.prefix + name };
+    await this.ask(`writing ${name}`, () =>
+      this.client.send(new PutObjectCommand({ ...place, Body: content, ContentLength: content.length })),
+    );
+  }
+
+  async get(name: string): Promise<Readable> {
+    const found = await this.ask(`reading ${name}`, () =>
+      this.client.send(new GetObjectCommand({ Bucket: this.bucket, Key: this.prefix + name })),
+    );
+    const { Body: body } = found;
+    if (body === undefined)
+      throw new TargetFailure('unreachable', `${this.description}: ${name} has no content`);
+    const parts = readParts(body as Readable, `${this.description}: reading ${name}`);
+    return Readable.from(parts, { objectMode: false });
+  }
+
+  async *list(prefix: string): AsyncIterable<StoredFile> {
+    let next: string | undefined;
+    do {
+      const page = await this.ask(`listing ${prefix}`, () =>
+        this.client.send(
+          new ListObjectsV2Command({
+            Bucket: this.bucket,
+            Prefix: this.prefix + prefix,
+            ...(next === undefined ? {} : { ContinuationToken: next }),
+          }),
+        ),
+      );
+      for (const { Key: key = '', Size: bytes = 0, LastModified: changedAt } of page.Contents ?? [])
+        yield { name: key.slice(this.prefix.length), bytes, changedAtMs: changedAt?.getTime() ?? 0 };
+      next = page.IsTruncated === true ? page.NextContinuationToken : undefined;
+    } while (next !== undefined);
+  }
+
+  async delete(name: string): Promise<void> {
+    await this.ask(`deleting ${name}`, () =>
+      this.client.send(new DeleteObjectCommand({ Bucket: this.bucket, Key: this.prefix + name })),
+    );
+  }
+
+  private async ask<T>(what: string, call: () => Promise<T>): Promise<T> {
+    try {
+      return await call();
+    } catch (error) {
+      const failure = failureOf(error, `${this.description}: ${what}`);
+      // Reload the credentials, which may be rotated while this process runs for months. Reuse the request
+      // handler, so that in-flight and later requests keep its connections.
+      if (failure.kind === 'refused') this.client = this.newClient(this.client.config.requestHandler);
+      throw failure;
+    }
+  }
+}
+
+/** Yields the response body, and converts an interrupted read into a `TargetFailure`. */
+async function* readParts(body: Readable, what: string): AsyncIterable<Buffer> {
+  try {
+    for await (const part of body) yield part as Buffer;
+  } catch (error) {
+    throw failureOf(error, what);
+  }
+}
+
+function failureOf(error: unknown, what: string): TargetFailure {
+  const { name, message } = error as Error;
+  const status = (error as { $metadata?: { httpStatusCode?: number } }).$metadata?.httpStatusCode ?? 0;
+  const isMissing = name === 'NoSuchKey' || (status === 404 && name !== 'NoSuchBucket');
+  const isLasting = lasting.has(name) || status === 401 || status === 403;
+  const kind: FailureKind = isMissing ? 'missing' : isLasting ? 'refused' : 'unreachable';
+  return new TargetFailure(kind, `${what}: ${message === '' ? name : message}`, { cause: error });
+}
+
+/**
+ * Copies the `AWS_*` files of the credentials directory, such as a mounted Secret, into the environment. Each
+ * process that opens the target reads them, so rotating them needs no worker restart.
+ */
+function useCredentials(): void {
+  const folder = process.env[credentialsVariable] ?? '';
+  if (folder === '' || !existsSync(folder)) return;
+  for (const name of readdirSync(folder))
+    if (/^AWS_[A-Z_]+$/.test(name)) process.env[name] = readFileSync(path.join(folder, name), 'utf8').trim();
+}

@@ -1,0 +1,236 @@
+/**
+ * Verification of a backup target. It selects and reads recovery points with the code that a restore uses.
+ * Without the private key of an encrypted backup, it compares the same files with their hashes.
+ */
+import { backupsOf, clustersOf, instantOfBackup } from '../../core/backup/choose-backup.js';
+import type { WantedInstant } from '../../core/backup/choose-backup.js';
+import { bytesOf, missingPartitions } from '../../core/backup/manifest.js';
+import { formatInstant, lastBefore, restorableRanges } from '../../core/backup/restorable.js';
+import type { Instant, RestorableRange } from '../../core/backup/restorable.js';
+import type { Timeline } from '../../core/backup/timelines.js';
+import { BackupCatalog, RefusedSelection } from '../read/backup-catalog.js';
+import { isEncrypted } from '../format/data-files.js';
+import { DamagedBackup } from '../read/downloaded-files.js';
+import { findMarks, marksBackwards } from '../read/restore-points.js';
+import { StoreAt } from '../read/point-in-time.js';
+import type { Target } from '../targets/target.js';
+
+export interface Verified {
+  id: string;
+  clusterId: string;
+  outcome: 'good' | 'partial';
+  /** The time of the recovery point, or null for a backup without a consistent cut. */
+  at: string | null;
+  hasLog: boolean;
+  partitions: number;
+  missingPartitions: number[];
+  /** Null if the files were only hashed, because the private key was not given. */
+  keys: number | null;
+  bytes: number;
+}
+
+export interface VerifyOptions extends WantedInstant {
+  /** Also verifies all other recovery points: of every cluster, unless one is selected. */
+  all: boolean;
+  /** A private directory for decrypted files. */
+  workFolder: string;
+  /** Called for each recovery point that passed. */
+  onVerified?: (verified: Verified) => void;
+}
+
+export interface VerifyReport {
+  /** The verification succeeded if this is empty. */
+  problems: string[];
+  /** Findings that do not prevent a restore. */
+  warnings: string[];
+  /** Recovery ranges whose files were all checked, by cluster or timeline. */
+  ranges: { store: string; ranges: RestorableRange[] }[];
+  /** The number of backups of the selected cluster that were not checked. */
+  unchecked: number;
+}
+
+const attemptsMax = 3;
+
+/**
+ * Verifies the recovery point that a restore with the same options selects. A failed verification of all
+ * points is repeated if retention has pruned the log in the meantime.
+ *
+ * @throws TargetFailure
+ */
+export async function verifyTarget(target: Target, options: VerifyOptions): Promise<VerifyReport> {
+  for (let attempt = 1; ; attempt += 1) {
+    const catalog = await BackupCatalog.open(target);
+    const report = await verifyCatalog(catalog, options);
+    const mayRepeat = options.all && report.problems.length > 0 && attempt < attemptsMax;
+    if (!mayRepeat || !(await wasPruned(catalog))) return report;
+  }
+}
+
+/** Returns whether the oldest restore point of a timeline has been deleted since the target was listed. */
+async function wasPruned({ target, timelines }: BackupCatalog): Promise<boolean> {
+  for (const { folder, marks } of timelines) {
+    if (marks.length === 0) continue;
+    const [oldest] = await findMarks(target, folder);
+    if (oldest !== undefined && oldest.name !== marks[0]?.name) return true;
+  }
+  return false;
+}
+
+async function verifyCatalog(catalog: BackupCatalog, options: VerifyOptions): Promise<VerifyReport> {
+  const verification = new Verification(catalog, options);
+  const clusters = clustersOf(catalog.timelines);
+  const isEveryCluster = options.all && options.store === '' && options.backup === '' && clusters.length > 1;
+  for (const store of isEveryCluster ? clusters : [options.store])
+    await verification.run({ ...options, store });
+  return verification.report;
+}
+
+class Verification {
+  readonly report: VerifyReport;
+  /** Whether each point that was read is intact. */
+  private readonly results = new Map<string, boolean>();
+
+  constructor(
+    private readonly catalog: BackupCatalog,
+    private readonly options: VerifyOptions,
+  ) {
+    this.report = { problems: [], warnings: [...catalog.warnings], ranges: [], unchecked: 0 };
+  }
+
+  async run(wanted: WantedInstant): Promise<void> {
+    try {
+      const { timelines } = this.catalog.scope(wanted);
+      const selected = await this.verifySelected(wanted);
+      const isLatest = wanted.at === undefined && wanted.backup === '';
+      if (isLatest || this.options.all)
+        for (const { reason } of timelines.flatMap(({ unreadable }) => unreadable)) this.problem(reason);
+      const store = clustersOf(timelines).join();
+      if (this.options.all) {
+        this.report.ranges.push({ store, ranges: await this.verifyAll(timelines) });
+      } else if (selected !== null) {
+        const [newest, ...older] = backupsOf(timelines);
+        if (isLatest && newest?.manifest.outcome === 'partial')
+          this.report.warnings.push(`the newest backup, ${newest.manifest.id}, is partial and is not used`);
+        this.report.ranges.push({ store, ranges: [rangeOf(selected)] });
+        this.report.unchecked += older.length;
+      }
+    } catch (error) {
+      if (!(error instanceof RefusedSelection)) throw error;
+      this.problem(error.message);
+    }
+  }
+
+  /** Returns the selected point if it is intact. */
+  private async verifySelected(wanted: WantedInstant): Promise<Instant | null> {
+    let selected: Instant | null = null;
+    await this.recording(async () => {
+      await this.catalog.selectIntact(wanted, async (instant) => {
+        const { id, outcome } = instant.backup.manifest;
+        if (await this.verify(instant)) selected = instant;
+        if (outcome === 'partial') this.problem(`Backup ${id} is partial.`);
+      });
+    });
+    return selected;
+  }
+
+  /**
+   * Verifies every restore point, and each backup with the log up to the next backup. Returns the intact
+   * ranges.
+   */
+  private async verifyAll(timelines: readonly Timeline[]): Promise<RestorableRange[]> {
+    const passed: Instant[] = [];
+    const stretches = await this.catalog.stretchesOf(timelines);
+    for (const { backups, marks } of timelines) {
+      await this.recording(async () => {
+        for await (const _ of marksBackwards(marks, this.catalog.readMark)) continue;
+      });
+      let limitMs = Infinity;
+      for (const backup of backups) {
+        const alone = instantOfBackup(backup);
+        const instant = lastBefore([backup], stretches, limitMs) ?? alone;
+        if (backup.manifest.outcome === 'good') limitMs = alone.wallMs - 1;
+        else
+          this.report.warnings.push(`backup ${backup.manifest.id} is partial and is restored only by name`);
+        await this.recording(async () => {
+          if (await this.verify(instant)) passed.push(instant);
+        });
+      }
+    }
+    if (this.report.problems.length === 0) return restorableRanges(backupsOf(timelines), stretches);
+    return passed.map(rangeOf).sort((a, b) => a.toMs - b.toMs);
+  }
+
+  /** Returns whether the point is intact and consistent. @throws DamagedBackup, once per point */
+  private async verify(instant: Instant): Promise<boolean> {
+    const key = formatInstant(instant);
+    const known = this.results.get(key);
+    if (known !== undefined) return known;
+    this.results.set(key, false);
+    const verified = await verifyBackup(this.catalog, instant, this.options.workFolder);
+    this.options.onVerified?.(verified);
+    this.results.set(key, verified.outcome === 'good');
+    return verified.outcome === 'good';
+  }
+
+  private async recording(check: () => Promise<void>): Promise<void> {
+    try {
+      await check();
+    } catch (error) {
+      if (!(error instanceof DamagedBackup)) throw error;
+      this.problem(error.message);
+    }
+  }
+
+  private problem(text: string): void {
+    if (!this.report.problems.some((known) => known.startsWith(text))) this.report.problems.push(text);
+  }
+}
+
+function rangeOf({ backup, wallMs }: Instant): RestorableRange {
+  return { fromMs: instantOfBackup(backup).wallMs, toMs: wallMs };
+}
+
+/** Reads or hashes all files of one recovery point. @throws DamagedBackup, TargetFailure */
+async function verifyBackup(catalog: BackupCatalog, instant: Instant, workFolder: string): Promise<Verified> {
+  const { target } = catalog;
+  const { manifest } = instant.backup;
+  const { id, clusterId, outcome, mark, partitions } = manifest;
+  const files = await catalog.filesOf(instant);
+  const isLocked =
+    (target.keys?.identities ?? []).length === 0 && files.some(({ name }) => isEncrypted(name));
+  if (isLocked) await catalog.checkFiles(instant);
+  return {
+    id,
+    clusterId,
+    outcome,
+    at: mark === null ? null : new Date(instant.wallMs).toISOString(),
+    hasLog: instant.mark !== null,
+    partitions: partitions.length,
+    missingPartitions: missingPartitions(manifest),
+    keys: isLocked ? null : await countKeys(target, instant, workFolder),
+    bytes: bytesOf(manifest),
+  };
+}
+
+/** Reads every row and idempotency record as a restore does, and returns the number of keys. */
+async function countKeys(target: Target, instant: Instant, workFolder: string): Promise<number> {
+  const { outcome, partitionCount, partitions } = instant.backup.manifest;
+  const wanted =
+    outcome === 'good' ? [...Array(partitionCount).keys()] : partitions.map(({ partition }) => partition);
+  const reader = await StoreAt.open(target, formatInstant(instant), workFolder);
+  let keys = 0;
+  try {
+    for (const partition of wanted) {
+      const restored = await reader.partition(partition);
+      try {
+        for (const { key } of restored.rows()) if (key[0] !== 0) keys += 1;
+        for (const _ of restored.replies()) continue;
+      } finally {
+        restored.close();
+      }
+    }
+  } finally {
+    await reader.close();
+  }
+  return keys;
+}

@@ -1,0 +1,93 @@
+/** Builds backup data files in memory and serializes them in one piece, without writing to the worker's disk. */
+import { promisify } from 'node:util';
+import { gzip } from 'node:zlib';
+import Database from 'better-sqlite3';
+import { fileKinds, schemas, schemaVersion } from '../../backup/format/schema.js';
+import type { BackupFile } from '../../core/backup/manifest.js';
+import { StorageFailure } from '../storage/storage-error.js';
+
+/** Uncompressed size at which a file is full. With one maximum-size value added, it stays below 64 MiB. */
+export const fullFileBytes = 32 * 1024 * 1024;
+const pageBytes = 4_096;
+const rowOverheadBytes = 40;
+/** Higher levels cost more CPU time than they save in upload time. */
+const compression = { level: 1 };
+const compress = promisify(gzip);
+
+/** A complete, compressed data file that is ready for upload. */
+export interface SealedFile extends Omit<BackupFile, 'name' | 'sha256' | 'bytes'> {
+  content: Uint8Array;
+}
+
+/** A data file that is being built in memory. */
+export class FileBeingFilled {
+  readonly database: Database.Database;
+  rows = 0;
+  /** Estimated size, accurate enough to decide when the file is full. */
+  private bytesTaken = 0;
+  private readonly place: 'main' | 'temp';
+
+  /**
+   * @param reader - A connection to the source database, which may be read-only. If given, the file is built
+   *   in its temporary tables so that SQLite can copy rows directly. The connection is closed together with
+   *   the file.
+   */
+  constructor(
+    private readonly kind: keyof typeof schemas,
+    private readonly fullBytes: number,
+    reader?: Database.Database,
+  ) {
+    this.database = reader ?? new Database(':memory:');
+    this.place = reader === undefined ? 'main' : 'temp';
+    this.database.pragma('temp_store = MEMORY');
+    this.database.pragma(`${this.place}.journal_mode = OFF`);
+    this.database.pragma(`${this.place}.application_id = ${fileKinds[kind]}`);
+    this.database.pragma(`${this.place}.user_version = ${schemaVersion}`);
+    const schema = schemas[kind];
+    this.database.exec(reader === undefined ? schema : schema.replaceAll('CREATE ', 'CREATE TEMP '));
+    this.database.exec('BEGIN');
+  }
+
+  /** Records an added row. `bytes` is the size of its key and value. */
+  added(bytes: number): void {
+    this.rows += 1;
+    this.grown(bytes);
+  }
+
+  /** Adds to the size estimate without counting a row. */
+  grown(bytes: number): void {
+    const whole = bytes + rowOverheadBytes;
+    this.bytesTaken += whole > pageBytes ? Math.ceil(whole / pageBytes) * pageBytes : whole;
+  }
+
+  get isFull(): boolean {
+    return this.bytesTaken >= this.fullBytes;
+  }
+
+  /**
+   * Checks the file's integrity, then serializes and compresses it.
+   *
+   * @throws StorageFailure if the file is corrupt, for example because of faulty memory.
+   */
+  async seal(about: Pick<BackupFile, 'partitions' | 'seq'>): Promise<SealedFile> {
+    const { database, kind, rows, place } = this;
+    database.exec('COMMIT');
+    const state = database.pragma(`${place}.integrity_check`, { simple: true });
+    const counted = database
+      .prepare<[], number>(`SELECT count(*) FROM ${place}.${kind === 'partition' ? 'rows' : 'changes'}`)
+      .pluck()
+      .get();
+    if (state !== 'ok' || counted !== rows) {
+      this.discard();
+      throw new StorageFailure(`a file of the backup is damaged in memory: ${String(state)}`);
+    }
+    const image = database.serialize({ attached: place });
+    this.discard();
+    const content = await compress(image, compression);
+    return { kind, rows, content, ...about };
+  }
+
+  discard(): void {
+    if (this.database.open) this.database.close();
+  }
+}

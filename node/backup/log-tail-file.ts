@@ -1,0 +1,91 @@
+/**
+ * Builds a tail file: the entries committed in a worker's archived partitions since before their rows were
+ * read, decoded into tables that later releases can read. Without the tail, each partition of a backup would
+ * reflect a different point in time.
+ */
+import { entryChanges, entryResult } from '../../core/protocol/entry-changes.js';
+import { entryContent, hasSeveralChanges } from '../../core/protocol/entry.js';
+import type { Entry } from '../../core/protocol/entry.js';
+import { FileBeingFilled } from './data-file-builder.js';
+import type { SealedFile } from './data-file-builder.js';
+
+interface Range {
+  after: number;
+  through: number;
+}
+
+export class TailFile {
+  private readonly file;
+  private readonly ranges = new Map<number, Range[]>();
+  private readonly changes;
+  private readonly replies;
+
+  constructor(fileBytes: number) {
+    this.file = new FileBeingFilled('tail', fileBytes);
+    const { database } = this.file;
+    this.changes = database.prepare(
+      `INSERT INTO changes (partition, epoch, seq, log_time, kind, key, content_type, value)
+       VALUES (?, ?, ?, ?, ?, ?, ?, ?)`,
+    );
+    this.replies = database.prepare(
+      `INSERT INTO replies (partition, seq, epoch, idempotency_key, kind, created, digest, log_time, result)
+       VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?)`,
+    );
+  }
+
+  get isFull(): boolean {
+    return this.file.isFull;
+  }
+
+  get isEmpty(): boolean {
+    return this.ranges.size === 0;
+  }
+
+  /** Returns the position ranges for which the file contains every committed entry. */
+  get followed(): { partition: number; afterSeq: number; throughSeq: number }[] {
+    return [...this.ranges].flatMap(([partition, ranges]) =>
+      ranges.map(({ after, through }) => ({ partition, afterSeq: after, throughSeq: through })),
+    );
+  }
+
+  /** Adds consecutive committed entries of a partition. */
+  add(partition: number, entries: readonly Entry[]): void {
+    const [first] = entries;
+    const last = entries.at(-1);
+    if (first === undefined || last === undefined) return;
+    for (const entry of entries) this.addEntry(partition, entry);
+    const ranges = this.ranges.get(partition) ?? [];
+    const newest = ranges.at(-1);
+    if (newest?.through === first.seq - 1) newest.through = last.seq;
+    else ranges.push({ after: first.seq - 1, through: last.seq });
+    this.ranges.set(partition, ranges);
+  }
+
+  private addEntry(partition: number, entry: Entry): void {
+    const { epoch, seq } = entry;
+    const { logTime, idempotencyKey, created, digest, kind } = entryContent(entry);
+    for (const change of entryChanges(entry)) {
+      const { key, contentType, value } = change;
+      this.changes.run(partition, epoch, seq, logTime, change.kind, key, contentType, value);
+      this.file.added(key.length + value.length);
+    }
+    if (idempotencyKey === '') return;
+    const result = hasSeveralChanges(entry) ? entryResult(entry) : null;
+    const replied = kind === 'delete' ? 'delete' : 'put';
+    const told = [idempotencyKey, replied, created ? 1 : 0, digest, logTime, result];
+    this.replies.run(partition, seq, epoch, ...told);
+    this.file.grown(idempotencyKey.length + (result?.length ?? 0));
+  }
+
+  seal(): Promise<SealedFile> {
+    const insert = this.file.database.prepare('INSERT INTO ranges VALUES (?, ?, ?)');
+    for (const [partition, ranges] of this.ranges)
+      for (const { after, through } of ranges) insert.run(partition, after, through);
+    const partitions = [...this.ranges.keys()].sort((a, b) => a - b);
+    return this.file.seal({ partitions, seq: 0 });
+  }
+
+  discard(): void {
+    this.file.discard();
+  }
+}

@@ -1,0 +1,159 @@
+/**
+ * Builds a worker's local store from its part of a backup. The log and table files end up in the same state
+ * as after a snapshot transfer of each partition. Startup therefore needs no special handling, and an
+ * interrupted restore can resume.
+ */
+import { statSync } from 'node:fs';
+import path from 'node:path';
+import { assert } from '../../../core/assert.js';
+import { resultInEpoch, valueInEpoch } from '../../../core/backup/new-epoch.js';
+import type { RestoreOrder } from '../../../core/backup/restore-message.js';
+import type { Entry } from '../../../core/protocol/entry.js';
+import type { LogCommand } from '../../../core/protocol/log-command.js';
+import type { RememberedLimits } from '../../../core/replication/state/log-time.js';
+import { LogFile } from '../../storage/log/log-file.js';
+import { StorageFailure } from '../../storage/storage-error.js';
+import { TableFile } from '../../storage/table/table-file.js';
+import { replyChecksum, rowChecksum } from '../../../platform/row-checksum.js';
+import type { CopyRecord } from '../../storage/table/table-row.js';
+import type { StoredReply, StoredRow } from '../../../platform/row-checksum.js';
+
+/** The content of one partition in a backup. See `backup/read/backup-reader.ts`. */
+export interface RestoredPartition {
+  readonly partition: number;
+  readonly seq: number;
+  readonly logTime: number;
+  rows(): Iterable<StoredRow>;
+  replies(): Iterable<StoredReply>;
+  close(): void;
+}
+
+export interface StoreToMake {
+  folder: string;
+  clusterId: string;
+  /** A random local store ID, used if the files do not exist yet. */
+  newStoreId: string;
+  limits: RememberedLimits;
+  order: Pick<RestoreOrder, 'epoch' | 'partitions'>;
+}
+
+/** Amount of data that is buffered and written in one transaction. */
+const chunkBytes = 1024 * 1024;
+/** Approximate size of a record excluding its content, in bytes. */
+const recordBytes = 200;
+/** Snapshot number of the restored data. Later snapshot transfers use much higher numbers. */
+const copyNumber = 1;
+
+/**
+ * Creates the local store in `folder`, or resumes creating it, and returns its ID.
+ *
+ * @throws `StorageFailure` if the data cannot be stored.
+ */
+export async function makeStore(
+  { folder, clusterId, newStoreId, limits, order }: StoreToMake,
+  read: (partition: number) => Promise<RestoredPartition>,
+  loaded: (count: number) => void,
+): Promise<string> {
+  const log = new LogFile(path.join(folder, 'log.db'), { clusterId, newStoreId });
+  const { storeId } = log.store;
+  const table = new TableFile(path.join(folder, 'table.db'), { newStoreId: storeId, limits });
+  try {
+    for (const [index, partition] of order.partitions.entries()) {
+      if (!isLoaded(log, table, partition, order.epoch)) {
+        const source = await read(partition);
+        try {
+          load(log, table, source, order.epoch);
+        } finally {
+          source.close();
+        }
+      }
+      loaded(index + 1);
+    }
+    table.makeDurable();
+    log.makeDurable();
+  } finally {
+    table.close();
+    log.close();
+  }
+  refuseHalfFiles(folder);
+  return storeId;
+}
+
+/**
+ * Throws if a WAL file is not empty, which happens if the disk is full or a reader is active. Data left in it
+ * would be lost, because only the main files are used.
+ */
+function refuseHalfFiles(folder: string): void {
+  const names = ['table.db-wal', 'log.db-wal'];
+  const left = names.find(
+    (name) => (statSync(path.join(folder, name), { throwIfNoEntry: false })?.size ?? 0) > 0,
+  );
+  if (left !== undefined)
+    throw new StorageFailure(`${left} could not be emptied: the disk is full, or in use`);
+}
+
+function isLoaded(log: LogFile, table: TableFile, partition: number, epoch: number): boolean {
+  const isInstalled = table.replica(partition)?.copyNumber === copyNumber;
+  return isInstalled && log.replica(partition)?.syncedEpoch === epoch;
+}
+
+/** Loads one partition like a snapshot: stages the rows, switches the log to them, and installs them. */
+function load(log: LogFile, table: TableFile, source: RestoredPartition, epoch: number): void {
+  const { partition, seq } = source;
+  let chunk = 0;
+  let records: CopyRecord[] = [];
+  let bytes = 0;
+  const stage = (last: boolean) => {
+    const place = { number: copyNumber, atSeq: seq, chunk, last };
+    const outcome = table.stageRecords(partition, place, records);
+    if (outcome === 'full') throw new StorageFailure('there is no room on the disk for the backup');
+    assert(outcome === 'staged', 'the parts of a copy come in their order');
+    chunk += 1;
+    records = [];
+    bytes = 0;
+  };
+  for (const record of recordsOf(source, epoch)) {
+    records.push(record);
+    bytes += recordBytes + contentBytes(record);
+    if (bytes >= chunkBytes) stage(false);
+  }
+  stage(true);
+  const copy = { number: copyNumber, atSeq: seq };
+  // All restored versions are in this epoch.
+  const epochStarts = [{ epoch, firstSeq: 1 }];
+  const entries: Entry[] = [];
+  const command: LogCommand = { type: 'sync', partition, epoch, cutTo: seq, epochStarts, entries, copy };
+  const [result] = log.commit([command]);
+  const isFull = result?.status !== 'done' || table.installCopy(partition, copyNumber) === 'full';
+  if (isFull) throw new StorageFailure(`partition ${partition} could not be stored: ${result?.status ?? ''}`);
+}
+
+function contentBytes(record: CopyRecord): number {
+  if (record.type === 'row') return record.value.length;
+  return record.type === 'transactionReply' ? record.result.length : 0;
+}
+
+function* recordsOf(source: RestoredPartition, epoch: number): Generator<CopyRecord> {
+  const { partition, seq, logTime } = source;
+  for (const { key, seq: at, contentType, value: old } of source.rows()) {
+    const row = { key, epoch, seq: at, contentType, value: valueInEpoch(key, old, epoch) };
+    yield { type: 'row', ...row, checksum: rowChecksum(partition, row) };
+  }
+  for (const { result, ...reply } of source.replies())
+    yield replyRecord(partition, { ...reply, epoch }, result);
+  // This placeholder record carries only the log time.
+  const none = { idempotencyKey: '', kind: 'delete', created: false, digest: 0 } as const;
+  yield replyRecord(partition, { ...none, epoch: 0, seq, logTime, checksum: 0 }, undefined);
+}
+
+function replyRecord(
+  partition: number,
+  reply: Omit<StoredReply, 'result'>,
+  result: string | undefined,
+): CopyRecord {
+  if (result === undefined) return { type: 'reply', ...reply, checksum: replyChecksum(partition, reply) };
+  const renewed = resultInEpoch(Buffer.from(result, 'latin1'), reply.epoch);
+  const text = Buffer.from(renewed).toString('latin1');
+  const checksum = replyChecksum(partition, { ...reply, result: text });
+  return { type: 'transactionReply', ...reply, checksum, result: renewed };
+}

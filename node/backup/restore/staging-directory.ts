@@ -1,0 +1,172 @@
+/**
+ * Manages the subdirectory of the data directory in which a local store is restored from a backup, and swaps
+ * that store in for the empty one. The marker files are written atomically.
+ *
+ *   restored/order.json    the restore in progress and its source backup
+ *   restored/log.db …      the local store as restored so far
+ *   restored/whole.json    its ID, written when it is complete
+ *   restored/take          the ring lists it, so the next boot swaps it in
+ *   restored-ID/…          a complete local store that a later command superseded
+ *
+ * A local store that was reported as complete may already be in a ring that this worker has not received,
+ * while another controller that does not know that ring either commands a new restore. Complete local stores
+ * are therefore retained until the worker has a ring.
+ */
+import {
+  closeSync,
+  existsSync,
+  fsyncSync,
+  mkdirSync,
+  openSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  writeSync,
+} from 'node:fs';
+import path from 'node:path';
+import { isSameOrder } from '../../../core/backup/restore-message.js';
+import type { FoundBackup, RestoreOrder } from '../../../core/backup/restore-message.js';
+import { syncFolder } from '../../storage/put-aside.js';
+import { StoreFolder } from '../../storage/store-folder.js';
+
+export interface BegunRestore {
+  /** A `WantedRestore` as JSON. */
+  wanted: string;
+  order: RestoreOrder;
+  found: FoundBackup;
+}
+
+const databases = ['table.db', 'log.db'] as const;
+const name = 'restored';
+
+export class RestoredStore {
+  readonly folder: string;
+
+  constructor(private readonly dataDir: string) {
+    this.folder = path.join(dataDir, name);
+  }
+
+  /** Returns the restore that was started, or null if there is none that can be resumed. */
+  begun(): BegunRestore | null {
+    return readIn(this.folder, 'order.json') as BegunRestore | null;
+  }
+
+  /** The ID of the restored local store, or '' until it is complete. */
+  get storeId(): string {
+    return idIn(this.folder);
+  }
+
+  /** The IDs of all complete local stores. */
+  get wholeIds(): string[] {
+    return this.folders()
+      .map(idIn)
+      .filter((id) => id !== '');
+  }
+
+  /**
+   * Starts a restore, unless the same one is in progress. A different one is deleted if it is incomplete, and
+   * retained otherwise.
+   */
+  begin(begun: BegunRestore): void {
+    const before = this.begun();
+    if (before !== null && isSame(before, begun)) return;
+    const { storeId } = this;
+    if (storeId === '') rmSync(this.folder, { recursive: true, force: true });
+    else renameSync(this.folder, `${this.folder}-${storeId}`);
+    mkdirSync(this.folder, { recursive: true });
+    this.write('order.json', JSON.stringify(begun));
+  }
+
+  complete(storeId: string): void {
+    this.write('whole.json', JSON.stringify({ storeId }));
+  }
+
+  /** Marks a local store to be swapped in on the next boot. `storeId` must be one of `wholeIds`. */
+  wantTaken(storeId: string): void {
+    const folder = this.folders().find((one) => idIn(one) === storeId);
+    if (folder !== undefined) writeWhole(folder, 'take', '');
+  }
+
+  get exists(): boolean {
+    return this.folders().length > 0;
+  }
+
+  /** Deletes all restored local stores. */
+  forget(): void {
+    for (const folder of this.folders()) rmSync(folder, { recursive: true, force: true });
+  }
+
+  /**
+   * At startup, swaps in the marked local store and quarantines the empty one. If it is interrupted, the next
+   * boot completes it.
+   *
+   * @returns Whether a local store was marked.
+   * @throws `StoreLocked` or `ForeignStore` if the data directory is in use or belongs to another worker.
+   */
+  takeIfWanted(clusterId: string, worker: string): boolean {
+    const folder = this.folders().find((one) => existsSync(path.join(one, 'take')));
+    if (folder === undefined) return false;
+    const held = new StoreFolder(this.dataDir);
+    try {
+      for (const database of databases) {
+        const file = path.join(folder, database);
+        if (!existsSync(file)) continue;
+        // The table is moved first. While it is still here, the files in the data directory belong to the
+        // empty local store.
+        if (database === 'table.db') {
+          held.refuseOthers(clusterId, worker);
+          held.putAside('disowned');
+        }
+        renameSync(file, path.join(this.dataDir, database));
+        syncFolder(this.dataDir);
+      }
+    } finally {
+      held.release();
+    }
+    this.forget();
+    return true;
+  }
+
+  private folders(): string[] {
+    if (!existsSync(this.dataDir)) return [];
+    const found = readdirSync(this.dataDir).filter((entry) => entry === name || entry.startsWith(`${name}-`));
+    return found.map((entry) => path.join(this.dataDir, entry));
+  }
+
+  private write(file: string, text: string): void {
+    writeWhole(this.folder, file, text);
+  }
+}
+
+function idIn(folder: string): string {
+  const whole = readIn(folder, 'whole.json') as { storeId?: unknown } | null;
+  return typeof whole?.storeId === 'string' ? whole.storeId : '';
+}
+
+/** Reads a JSON file. Returns null if it is missing or malformed. */
+function readIn(folder: string, file: string): unknown {
+  try {
+    return JSON.parse(readFileSync(path.join(folder, file), 'utf8'));
+  } catch {
+    return null;
+  }
+}
+
+function writeWhole(folder: string, file: string, text: string): void {
+  const place = path.join(folder, file);
+  const descriptor = openSync(`${place}.new`, 'w');
+  try {
+    writeSync(descriptor, text);
+    fsyncSync(descriptor);
+  } finally {
+    closeSync(descriptor);
+  }
+  renameSync(`${place}.new`, place);
+  syncFolder(folder);
+}
+
+function isSame(one: BegunRestore, other: BegunRestore): boolean {
+  const areAlike = one.wanted === other.wanted && one.order.folder === other.order.folder;
+  return areAlike && isSameOrder(one.order, other.order);
+}

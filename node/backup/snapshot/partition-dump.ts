@@ -1,0 +1,165 @@
+/**
+ * Copies one partition from the table of a running worker into backup files.
+ *
+ * Each file uses its own read transaction, because a longer one would prevent the table's WAL from being
+ * reset. Files of one partition can therefore reflect different positions. The tail contains every entry
+ * committed since the first of them, and resolves the differences.
+ *
+ * Rows are read in key order, so each file covers a contiguous key range, even if rows are deleted or
+ * replaced by a snapshot transfer between two transactions.
+ */
+import Database from 'better-sqlite3';
+import { StorageFailure, storageFailure } from '../../storage/storage-error.js';
+import { parseBlock } from '../../storage/table/reply-blocks.js';
+import type { Reply } from '../../storage/table/reply-blocks.js';
+import { FileBeingFilled } from '../data-file-builder.js';
+import type { SealedFile } from '../data-file-builder.js';
+import { gently } from './cpu-throttle.js';
+import { isSound, JoinedRows, sliceBytes } from '../../../backup/format/bulk-row-reader.js';
+
+/** A row of this replica does not match its checksum, so the partition must be read from another replica. */
+export class DamagedPartition extends Error {
+  override readonly name = 'DamagedPartition';
+}
+
+export interface ArchivedPartition {
+  partition: number;
+  /** Epoch in which this replica is synced. */
+  epoch: number;
+  /** Applied position when the backup of the partition started. Later reads must reflect at least this. */
+  afterSeq: number;
+}
+
+const cacheKibibytes = 8_192;
+
+// Table names without a schema refer to the new file's temporary tables.
+const columns = 'key, epoch, seq, content_type, checksum, value';
+const lengthsSql = `SELECT length(key) + length(value) FROM main.rows
+  WHERE slot = ? AND key > ? ORDER BY key`;
+const copySql = `INSERT INTO rows (${columns}) SELECT ${columns} FROM main.rows
+  WHERE slot = ? AND key > ? ORDER BY key LIMIT ?`;
+const lastKeySql = 'SELECT key FROM rows WHERE id = ?';
+/** Selects one block of idempotency records at a time, because they include transaction results. */
+const nextBlockSql = `SELECT last_seq, replies, checksum FROM main.reply_blocks
+  WHERE slot = ? AND last_seq > ? ORDER BY last_seq LIMIT 1`;
+
+export class TableArchive {
+  /** @param fileBytes - Size at which a file is closed and the next one is started. */
+  constructor(
+    private readonly path: string,
+    private readonly fileBytes: number,
+  ) {}
+
+  /** Yields the files of a partition in key order. @throws DamagedPartition, StorageFailure */
+  async *files(archived: ArchivedPartition): AsyncGenerator<SealedFile> {
+    let after: Uint8Array | null = new Uint8Array(0);
+    for (let part = 1; after !== null; part += 1) {
+      const read = await this.readPart(archived, part, after);
+      after = read.lastKey;
+      yield await read.file.seal({ partitions: [archived.partition], seq: read.seq });
+    }
+  }
+
+  private begin(): FileBeingFilled {
+    try {
+      const table = new Database(this.path, { readonly: true, fileMustExist: true });
+      table.pragma(`main.cache_size = -${cacheKibibytes}`);
+      return new FileBeingFilled('partition', this.fileBytes, table);
+    } catch (error) {
+      throw storageFailure('opening the table for a backup', error);
+    }
+  }
+
+  /** Fills one file with the rows that follow `after`. `lastKey` is null if no rows remain. */
+  private async readPart(
+    { partition, epoch, afterSeq }: ArchivedPartition,
+    part: number,
+    after: Uint8Array,
+  ): Promise<{ file: FileBeingFilled; seq: number; lastKey: Uint8Array | null }> {
+    const file = this.begin();
+    const { database } = file;
+    try {
+      const replica = database
+        .prepare<[number], [slot: number, seq: number, logTime: number]>(
+          'SELECT slot, applied_seq, applied_log_time FROM main.replicas WHERE partition = ?',
+        )
+        .raw();
+      // A partition that was never written to has no row in `replicas`.
+      const [slot, seq, logTime] = replica.get(partition) ?? [0, 0, 0];
+      if (seq < afterSeq) throw new StorageFailure(`partition ${partition} was taken away`);
+      database.prepare('INSERT INTO about VALUES (?, ?, ?, ?, ?)').run(partition, part, epoch, seq, logTime);
+      if (part === 1) copyReplies(partition, slot, database);
+      const copySlice = sliceCopier(partition, slot, file);
+      let lastKey: Uint8Array | null = after;
+      while (lastKey !== null && !file.isFull) {
+        const from: Uint8Array = lastKey;
+        lastKey = await gently(() => copySlice(from));
+      }
+      return { file, seq, lastKey };
+    } catch (error) {
+      file.discard();
+      if (error instanceof DamagedPartition) throw error;
+      throw storageFailure('reading the table for a backup', error);
+    }
+  }
+}
+
+/**
+ * Returns a function that copies one slice of rows following a key, verifies their checksums, and returns the
+ * last key, or null if no rows remain. The copy runs inside SQLite, which is much faster than passing each
+ * row through JavaScript.
+ */
+function sliceCopier(
+  partition: number,
+  slot: number,
+  file: FileBeingFilled,
+): (after: Uint8Array) => Uint8Array | null {
+  const { database } = file;
+  const lengths = database.prepare<[number, Uint8Array], number>(lengthsSql).pluck();
+  const copy = database.prepare<[number, Uint8Array, number]>(copySql);
+  const copied = new JoinedRows(database);
+  const lastKey = database.prepare<[number], Uint8Array>(lastKeySql).pluck();
+
+  return (after) => {
+    const before = file.rows;
+    let bytes = 0;
+    let isAll = true;
+    for (const length of lengths.iterate(slot, after)) {
+      file.added(length);
+      bytes += length;
+      isAll = bytes < sliceBytes && !file.isFull;
+      if (!isAll) break;
+    }
+    copy.run(slot, after, file.rows - before);
+    for (const row of copied.slice(before, file.rows))
+      if (!isSound(partition, row)) throw new DamagedPartition(`a row of partition ${partition} is damaged`);
+    return isAll ? null : (lastKey.get(file.rows) ?? null);
+  };
+}
+
+function copyReplies(partition: number, slot: number, table: Database.Database): void {
+  const insert = replyInsert(table);
+  const next = table
+    .prepare<[number, number], [lastSeq: number, text: string, sum: number]>(nextBlockSql)
+    .raw();
+  for (let block = next.get(slot, -1); block !== undefined; block = next.get(slot, block[0]))
+    for (const reply of parsedBlock(partition, ...block)) insert(reply);
+}
+
+function parsedBlock(partition: number, lastSeq: number, text: string, sum: number): Reply[] {
+  try {
+    return parseBlock(partition, lastSeq, text, sum);
+  } catch (error) {
+    if (error instanceof StorageFailure) throw new DamagedPartition(error.message);
+    throw error;
+  }
+}
+
+/** Returns a function that inserts an idempotency record into the `replies` table of a partition file. */
+function replyInsert(database: Database.Database): (reply: Reply) => void {
+  const statement = database.prepare('INSERT OR IGNORE INTO replies VALUES (?, ?, ?, ?, ?, ?, ?, ?)');
+  return ({ seq, epoch, idempotencyKey, kind, created, digest, logTime, result }) => {
+    const packed = result === undefined ? null : Buffer.from(result, 'latin1');
+    statement.run(seq, epoch, idempotencyKey, kind, created ? 1 : 0, digest, logTime, packed);
+  };
+}

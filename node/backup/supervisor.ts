@@ -1,0 +1,75 @@
+/**
+ * Starts and monitors the worker's child processes. They access the backup target, so that its client library,
+ * its credentials and the memory for backup files stay out of the worker. `child.ts` is their entry point.
+ */
+import { fork } from 'node:child_process';
+import path from 'node:path';
+import { reasonText } from '../../core/backup/backup-message.js';
+import { giveWay } from '../../platform/give-way.js';
+
+/** A running child process. */
+export interface Child<ToChild> {
+  /** Sends a message, or drops it if the child has exited. */
+  send(message: ToChild): void;
+  /** Terminates the child. No callback is called afterwards. */
+  end(): void;
+}
+
+export type ChildRole = 'backup' | 'log-archive' | 'key-reader' | 'loader';
+
+interface RoleSettings {
+  execArgv: string[];
+  isLowPriority: boolean;
+  stopSignal: NodeJS.Signals;
+}
+
+const smallHeap = ['--max-semi-space-size=4', '--max-old-space-size=128'];
+
+const roleSettings: Record<ChildRole, RoleSettings> = {
+  backup: { execArgv: smallHeap, isLowPriority: true, stopSignal: 'SIGKILL' },
+  // Restore points wait for this process, so it must not starve on a busy host.
+  'log-archive': { execArgv: smallHeap, isLowPriority: false, stopSignal: 'SIGKILL' },
+  // SIGTERM lets it delete its decrypted files.
+  'key-reader': { execArgv: [], isLowPriority: true, stopSignal: 'SIGTERM' },
+  loader: { execArgv: ['--enable-source-maps'], isLowPriority: false, stopSignal: 'SIGKILL' },
+};
+
+/**
+ * Forks a child process with an IPC channel. The child runs until it is terminated or the worker exits.
+ *
+ * @param onMessage - Receives the child's messages.
+ * @param onExit - Called once, with the reason, if the child fails to start or exits unexpectedly.
+ */
+export function startChild(
+  role: ChildRole,
+  onMessage: (message: unknown) => void,
+  onExit: (reason: string) => void,
+): Child<object> {
+  const { execArgv, isLowPriority, stopSignal } = roleSettings[role];
+  const child = fork(path.join(import.meta.dirname, 'child.js'), [`--role=${role}`], {
+    execArgv,
+    serialization: 'advanced',
+    stdio: ['ignore', 'inherit', 'inherit', 'ipc'],
+  });
+  if (isLowPriority) giveWay(child.pid);
+  let isActive = true;
+  const reportExit = (reason: string) => {
+    if (!isActive) return;
+    isActive = false;
+    onExit(reasonText(reason));
+  };
+  child.on('message', (message) => {
+    if (isActive) onMessage(message);
+  });
+  child.on('error', (error) => reportExit(error.message));
+  child.on('exit', (code, signal) => reportExit(signal ?? `code ${code ?? 0}`));
+  return {
+    send(message) {
+      if (child.connected) child.send(message, () => undefined);
+    },
+    end() {
+      isActive = false;
+      child.kill(stopSignal);
+    },
+  };
+}

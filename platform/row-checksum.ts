@@ -1,0 +1,67 @@
+/**
+ * Rows and idempotency records as tables and backups store them, and their checksums. Each checksum includes
+ * the partition, so that a misplaced row is detected.
+ */
+import { crc32 } from 'node:zlib';
+import { checksumOn } from './checksum.js';
+
+export interface StoredRow {
+  key: Uint8Array;
+  epoch: number;
+  seq: number;
+  contentType: string;
+  value: Uint8Array;
+  checksum: number;
+}
+
+export interface StoredReply {
+  idempotencyKey: string;
+  epoch: number;
+  seq: number;
+  kind: 'put' | 'delete';
+  created: boolean;
+  digest: number;
+  logTime: number;
+  /** The encoded result of a transaction, as a string with one character per byte. */
+  result?: string;
+  checksum: number;
+}
+
+const head = new Uint8Array(20);
+const headView = new DataView(head.buffer);
+
+function startChecksum(partition: number, epoch: number, seq: number, extra: number): number {
+  headView.setUint16(0, partition);
+  headView.setFloat64(2, epoch);
+  headView.setFloat64(10, seq);
+  headView.setUint16(18, extra);
+  return crc32(head);
+}
+
+type RowHead = Pick<StoredRow, 'epoch' | 'seq' | 'contentType'>;
+
+function headChecksum(partition: number, { epoch, seq, contentType }: RowHead, keyBytes: number): number {
+  const start = startChecksum(partition, epoch, seq, keyBytes);
+  return contentType === '' ? start : crc32(contentType, start);
+}
+
+export function rowChecksum(partition: number, row: Omit<StoredRow, 'checksum'>): number {
+  return checksumOn(row.value, checksumOn(row.key, headChecksum(partition, row, row.key.length)));
+}
+
+/** Like {@link rowChecksum}, for a row whose key and value are concatenated in one buffer. */
+export function joinedRowChecksum(
+  partition: number,
+  head: RowHead,
+  keyBytes: number,
+  keyAndValue: Uint8Array,
+): number {
+  return checksumOn(keyAndValue, headChecksum(partition, head, keyBytes));
+}
+
+export function replyChecksum(partition: number, reply: Omit<StoredReply, 'checksum'>): number {
+  const start = startChecksum(partition, reply.epoch, reply.seq, reply.created ? 1 : 0);
+  const result = reply.result === undefined ? '' : ` ${reply.result}`;
+  const text = `${reply.kind} ${reply.digest} ${reply.logTime} ${reply.idempotencyKey}${result}`;
+  return crc32(text, start);
+}

@@ -1,0 +1,82 @@
+/**
+ * Tests how a worker reports the failure of its archiver child process, which the controller cannot detect
+ * itself.
+ */
+import { describe, expect, it } from '@jest/globals';
+import type { BackupOrderOf, BackupReport } from '../../../core/backup/backup-message.js';
+import type { Replica } from '../../../core/replication/state/replica.js';
+import { ArchiveHost } from '../../../node/backup/snapshot/backup-host.js';
+import type { FromArchiver, ToArchiver } from '../../../node/backup/snapshot/backup-ipc.js';
+import { createLogger } from '../../../platform/logger.js';
+
+interface Child {
+  told: (message: FromArchiver) => void;
+  ended: (reason: string) => void;
+  sent: ToArchiver['type'][];
+}
+
+const log = { appliedSeq: 4, durableCommitSeq: 4, syncedEpoch: 5, epochStarts: [{ epoch: 5, firstSeq: 1 }] };
+const replicas = [0, 1, 2].map((partition) => ({ partition, log }) as unknown as Replica);
+
+class Scene {
+  readonly children: Child[] = [];
+  readonly reports: BackupReport[] = [];
+  readonly host = new ArchiveHost({
+    ...{ worker: 'w', tablePath: 'table.db' },
+    replicas: () => ({
+      inspect: () => replicas,
+      readPast: () => undefined,
+      foundCorruption: () => undefined,
+    }),
+    report: (_controller, report) => this.reports.push(report),
+    logger: createLogger({ level: 'silent', format: 'json', fields: {} }),
+    startChild: (told, ended) => {
+      const sent: Child['sent'] = [];
+      this.children.push({ told, ended, sent });
+      return { send: ({ type }) => sent.push(type), end: () => undefined };
+    },
+  });
+
+  archive(run: string, partitions: number[]): void {
+    const order: BackupOrderOf<'archive'> = {
+      ...{ type: 'archive', run, target: '{}', folder: 'c/life', id: '2026-12-18T03-17-02Z' },
+      partitions,
+    };
+    this.host.order('controller', order);
+  }
+
+  end(...runs: string[]): void {
+    for (const run of runs) this.host.order('controller', { type: 'end', run });
+  }
+}
+
+describe('partitions assigned to a worker for backup', () => {
+  it('are all reported as lost when the child process exits, including those not yet started', () => {
+    const scene = new Scene();
+    scene.archive('r', [0, 1, 2]);
+    scene.children[0]?.told({ type: 'follow', partition: 0 });
+    scene.children[0]?.ended('SIGKILL');
+    expect(scene.reports).toMatchObject([{ type: 'lost', run: 'r', partitions: [0, 1, 2] }]);
+    scene.end('r');
+  });
+
+  it('get a new child process after the first one fails to start', () => {
+    const scene = new Scene();
+    scene.archive('r', [0]);
+    scene.children[0]?.told({ type: 'failed', reason: 'no target' });
+    expect(scene.reports).toMatchObject([{ type: 'lost', partitions: [0] }]);
+    scene.archive('r', [0]);
+    expect(scene.children[1]?.sent).toEqual(['begin', 'archive']);
+    scene.end('r');
+  });
+
+  it('are rejected immediately when too many backups are running', () => {
+    const scene = new Scene();
+    const runs = ['a', 'b', 'c', 'd'];
+    for (const run of runs) scene.archive(run, [0]);
+    scene.archive('e', [1, 2]);
+    expect(scene.children).toHaveLength(runs.length);
+    expect(scene.reports).toMatchObject([{ type: 'lost', run: 'e', partitions: [1, 2] }]);
+    scene.end(...runs);
+  });
+});

@@ -1,0 +1,100 @@
+/** Tests how the keys of a backup are converted to import rows for a restore into a running cluster. */
+import { afterEach, describe, expect, it } from '@jest/globals';
+import { keyText } from '../../../core/protocol/entry.js';
+import { deadlineKey, formatDeadline } from '../../../core/protocol/expiry.js';
+import type { Deadline } from '../../../core/protocol/expiry.js';
+import { claimKey } from '../../../core/protocol/queue.js';
+import { breakRule, mendRules } from '../../../core/rules.js';
+import { returnedRows } from '../../../backup/read/import-rows.js';
+import type { StoredRow } from '../../../platform/row-checksum.js';
+
+const bytes = (text: string) => new Uint8Array(Buffer.from(text));
+const logTime = 1_000_000;
+
+afterEach(mendRules);
+
+/** A partition whose keys all have the version 7-3. */
+class Partition {
+  readonly logTime = logTime;
+  private readonly stored = new Map<string, StoredRow>();
+
+  put(key: Uint8Array, value: Uint8Array, contentType = ''): this {
+    this.stored.set(keyText(key), { key, epoch: 7, seq: 3, contentType, value, checksum: 0 });
+    return this;
+  }
+
+  ending(key: string, deadline: Partial<Deadline>): this {
+    const whole = { at: logTime, ttlMs: 60_000, version: { epoch: 7, seq: 3 }, ...deadline };
+    return this.put(bytes(key), bytes('x')).put(deadlineKey(bytes(key)), formatDeadline(whole));
+  }
+
+  *rows({ start, end }: { start: Uint8Array; end: Uint8Array | null } = { start: bytes(''), end: null }) {
+    for (const [text, row] of [...this.stored].sort(([a], [b]) => (a < b ? -1 : 1)))
+      if (text >= keyText(start) && (end === null || text < keyText(end))) yield row;
+  }
+}
+
+function returned(partition: Partition, prefix: string, passedMs = 0) {
+  let ended = 0;
+  const wanted = { prefix: bytes(prefix), passedMs, wallMs: 0, ended: () => void (ended += 1) };
+  return { rows: [...returnedRows(partition, wanted)], ended };
+}
+
+describe('restored keys', () => {
+  it('are filtered by prefix, and keep their content types and binary values', () => {
+    const partition = new Partition()
+      .put(bytes('users/é'), bytes('Eve'), 'text/plain')
+      .put(bytes('users/2'), Uint8Array.of(0xff))
+      .put(bytes('other'), bytes('x'));
+    expect(returned(partition, 'users/').rows).toEqual([
+      { key: 'users/2', valueBase64: '/w==' },
+      { key: 'users/é', value: 'Eve', contentType: 'text/plain' },
+    ]);
+    expect(returned(partition, '').rows).toHaveLength(3);
+  });
+
+  it('keep the remainder of a delay, but not a job claim', () => {
+    const partition = new Partition();
+    const record = { at: logTime + 30_000, ttlMs: 60_000, version: { epoch: 7, seq: 3 } };
+    for (const [key, owner] of [
+      ['{q}/claimed', '1 4 5 1000 9000'],
+      ['{q}/delayed', '0'],
+    ] as const)
+      partition.put(bytes(key), bytes('x')).put(claimKey(bytes(key)), formatDeadline({ ...record, owner }));
+    expect(returned(partition, '', 10_000).rows).toEqual([
+      { key: '{q}/claimed', value: 'x' },
+      { key: '{q}/delayed', value: 'x', notBefore: '1970-01-01T00:00:20.000Z' },
+    ]);
+  });
+
+  it('keep their expiry time, and are skipped if it has passed', () => {
+    const partition = new Partition()
+      .ending('session', { at: logTime + 30_000 })
+      .ending('lock', { at: logTime + 5_000 });
+    expect(returned(partition, '', 10_000)).toEqual({
+      rows: [{ key: 'session', value: 'x', ttl: 20 }],
+      ended: 1,
+    });
+  });
+
+  it('are restored without a TTL after expiring when ended-stays-away is disabled', () => {
+    breakRule('ended-stays-away');
+    const partition = new Partition().ending('lock', { at: logTime + 5_000 });
+    expect(returned(partition, '', 10_000).rows).toEqual([{ key: 'lock', value: 'x' }]);
+  });
+
+  it('have no TTL if the expiry record belongs to an earlier version', () => {
+    const partition = new Partition().ending('a', { version: { epoch: 7, seq: 2 } });
+    expect(returned(partition, '', 10_000).rows).toEqual([{ key: 'a', value: 'x' }]);
+  });
+
+  it('are ordered with owners before their dependent keys', () => {
+    const partition = new Partition()
+      .ending('{w7}:a', { owner: keyText(bytes('{w7}:é')) })
+      .put(bytes('{w7}:é'), bytes('x'));
+    expect(returned(partition, '{w7}').rows).toEqual([
+      { key: '{w7}:é', value: 'x' },
+      { key: '{w7}:a', value: 'x', owner: '{w7}:é' },
+    ]);
+  });
+});

@@ -1,0 +1,101 @@
+/** Tests what a worker does with entries buffered for the log archive when its controller disconnects. */
+import { expect, it } from '@jest/globals';
+import type { LogReport } from '../../../core/backup/log-message.js';
+import type { Replica } from '../../../core/replication/state/replica.js';
+import { LogHost } from '../../../node/backup/log/log-archive-host.js';
+import type { FromLogArchiver, ToLogArchiver } from '../../../node/backup/log/log-archive-ipc.js';
+import { createLogger } from '../../../platform/logger.js';
+
+interface Child {
+  told: (message: FromLogArchiver) => void;
+  ended: (reason: string) => void;
+  sent: ToLogArchiver['type'][];
+  isOver: boolean;
+}
+
+const log = { durableCommitSeq: 4, durable: { baseSeq: 2 } };
+const replicas = [{ partition: 0, log } as unknown as Replica];
+const placeOf = (run: string) => ({ run, target: '{}', folder: 'c/life', branch: 0 });
+const stored = {
+  ...{ type: 'stored' as const, run: 'one', name: 'file', bytes: 1, sha256: '', rows: 1 },
+  ranges: [{ partition: 0, afterSeq: 2, throughSeq: 4 }],
+};
+
+class Scene {
+  readonly children: Child[] = [];
+  readonly reports: [controller: string, report: LogReport][] = [];
+  readonly host = new LogHost({
+    worker: 'w',
+    replicas: () => ({ inspect: () => replicas, readPast: () => undefined }),
+    report: (controller, report) => this.reports.push([controller, report]),
+    logger: createLogger({ level: 'silent', format: 'json', fields: {} }),
+    startChild: (told, ended) => {
+      const child: Child = { told, ended, sent: [], isOver: false };
+      this.children.push(child);
+      return { send: ({ type }) => child.sent.push(type), end: () => (child.isOver = true) };
+    },
+  });
+
+  follow(controller: string, run: string, takesGap = true): void {
+    const items = [{ partition: 0, seq: 0, takesGap }];
+    this.host.order(controller, { type: 'follow', ...placeOf(run), items });
+  }
+
+  gather(controller: string, run: string, branch = 0): void {
+    this.host.order(controller, { type: 'gather', ...placeOf(run), branch });
+  }
+
+  last(): [controller: string, report: LogReport] | undefined {
+    return this.reports.at(-1);
+  }
+}
+
+it('stores buffered entries and reports them, with the existing files, to the next controller', () => {
+  const scene = new Scene();
+  scene.follow('first', 'one');
+  expect(scene.last()).toEqual([
+    'first',
+    { type: 'following', run: 'one', items: [{ partition: 0, seq: 2 }] },
+  ]);
+  const [child] = scene.children;
+  child?.told({ type: 'report', report: stored });
+  scene.host.controllerGone('first');
+  expect(child?.isOver).toBe(false);
+  scene.gather('second', 'two');
+  expect(scene.last()).toEqual(['second', { ...stored, run: 'two' }]);
+  expect(child?.sent.at(-1)).toBe('gather');
+  child?.told({ type: 'report', report: { type: 'gathered', run: 'one' } });
+  expect(scene.last()).toEqual(['second', { type: 'gathered', run: 'two' }]);
+  scene.follow('second', 'two');
+  expect(scene.children).toHaveLength(1);
+  scene.host.order('second', { type: 'end', run: 'two' });
+  expect(child?.isOver).toBe(true);
+});
+
+it('discards buffered entries after accepted data loss, and replaces the child process', () => {
+  const scene = new Scene();
+  scene.follow('first', 'one');
+  scene.host.controllerGone('first');
+  scene.gather('second', 'two', 7);
+  expect(scene.last()).toEqual(['second', { type: 'gathered', run: 'two' }]);
+  scene.follow('second', 'two');
+  expect(scene.children.map(({ isOver }) => isOver)).toEqual([true, false]);
+  scene.host.order('second', { type: 'end', run: 'two' });
+});
+
+it('reports a log that starts too late, so that other replicas are tried first', () => {
+  const scene = new Scene();
+  scene.follow('first', 'one', false);
+  expect(scene.last()).toEqual(['first', { type: 'short', run: 'one', partitions: [0] }]);
+  scene.host.order('first', { type: 'end', run: 'one' });
+});
+
+it('reports its partitions as lost when the child process exits', () => {
+  const scene = new Scene();
+  scene.follow('first', 'one');
+  scene.children[0]?.ended('SIGKILL');
+  expect(scene.last()).toMatchObject(['first', { type: 'lost', partitions: [0] }]);
+  scene.follow('first', 'one');
+  expect(scene.children).toHaveLength(2);
+  scene.host.order('first', { type: 'end', run: 'one' });
+});
