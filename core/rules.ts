@@ -9,152 +9,201 @@
 
 /** The description of each safety rule, by name. */
 export const ruleTexts = {
-  'ack-after-durable': 'a position is acknowledged only after the transaction that holds it is on disk',
-  'fence-before-choice': 'positions count for a choice only when a fence quorum has promised the new epoch',
-  'fence-after-pending-appends':
-    'a fence is answered only when everything handed to the log before it is durable',
-  'choose-greatest-synced': 'the chosen replica has the greatest (syncedEpoch, lastSeq), not the longest log',
-  'sync-before-commit': 'a configuration enters the ring only after a majority of its voters was made equal',
-  'allocation-must-answer':
-    'an epoch is used only if the compare-and-swap that allocated it answered success',
-  'one-epoch-one-choice': 'an epoch is allocated anew for each attempt, never used for a second choice',
-  'adopted-without-higher-promise':
-    'a ring is adopted from workers only if a majority of each partition, or whoever could have joined it, promised nothing above',
-  'adopted-without-later-sync':
-    'where one disk is missing, a ring is adopted from workers if none of them is synced above it',
+  // Reconfiguration
+  'epoch-allocation-confirmed':
+    'A controller uses an epoch only if the compare-and-swap that allocated it reported success.',
+  'one-leader-per-epoch':
+    'Each reconfiguration attempt allocates a new epoch and selects at most one leader in it.',
   'epochs-follow-clock':
-    'who takes over begins at the clock’s value, so that no version comes again after a restore',
-  'commit-checks-attempt': 'a configuration is committed only while the partition still carries its attempt',
-  'boot-count-in-record': 'a primary serves only under the boot count in the record of the partition itself',
-  'store-id-in-record': 'an answer counts for a voter only with the store id in the partition’s record',
-  'registration-keeps-identities': 'registering a worker changes no partition’s identities',
-  'lead-names-choice': 'an order to lead names what was chosen; a replica that differs refuses it',
+    'A new controller raises the epoch counter to the wall clock, so no version is reused after a restore.',
+  'fence-before-selection': 'A leader is selected only after a fence quorum has promised the new epoch.',
+  'fence-after-pending-appends': 'A replica responds to a fence only after all earlier appends are durable.',
+  'fence-store-ids': 'A fence response counts only if its store ID is in the partition record.',
+  'stale-fence-rejected': 'A worker rejects a fence that is based on an older ring than its own.',
+  'select-greatest-synced':
+    'The selected leader has the greatest (syncedEpoch, lastSeq), not the longest log.',
+  'leader-has-known-commits':
+    'A failover stops if the selected leader lacks an entry that is known to be committed.',
+  'leader-stays-voter': 'The selected leader is a voter of the new configuration.',
+  'lead-matches-selection':
+    'A replica rejects a lead command unless its store and log position are the selected ones.',
+  'sync-before-commit':
+    'A configuration is committed only after a majority of its voters is in sync with the leader.',
+  'commit-checks-attempt':
+    'A configuration is committed only while its reconfiguration is still the pending one.',
+  'boot-count-in-record': 'A primary serves only under the boot count in the partition record.',
+  'store-id-in-record': 'A response counts as a vote only if its store ID is in the partition record.',
+  'registration-keeps-identities':
+    'Registering a worker does not change the replica identities of any partition.',
+  'ring-recovery-checks-promises':
+    'A ring is recovered from workers only if their promises rule out a later configuration with other voters.',
+  'ring-recovery-checks-synced-epochs':
+    'With one disk missing, a ring is recovered only if no other replica is synced in a later epoch.',
+  'data-loss-needs-token':
+    'Unsafe recovery of a partition requires the confirmation token for exactly that data loss.',
+
+  // Replication
+  'ack-after-durable': 'A follower acknowledges an entry only after it is durable.',
   'promise-first':
-    'a replica promises an epoch durably before it reports its log to the leader of that epoch',
-  'refuse-below-promise': 'a replica obeys no sender below its promise',
-  'no-cut-within-synced-epoch': 'within the epoch a replica is synced in nothing is ever cut',
-  'append-needs-synced-epoch': 'a backup takes entries only in the epoch that it was synced in',
-  'contiguous-prefix': 'an acknowledgement covers a contiguous prefix; an entry after a gap is refused',
-  'fence-waits-for-grants': 'a fence is answered when the read leases granted have run out or were released',
-  'fenced-primary-stops': 'a primary that promised a higher epoch serves nothing more',
-  'grant-echoes-send-time': 'a lease counts from the moment its request was sent, which the grant echoes',
-  'lease-release-names-epoch': 'the release of a lease cancels only the grant of the epoch it names',
-  'no-lease-after-release': 'a primary that released its leases takes none again in that epoch',
-  'quiet-after-restart': 'a restarted replica answers no fence until the grants it forgot have run out',
-  'list-joins-memory':
-    'a listing joins what is committed and not in the table yet, looked at in the same turn',
-  'cut-partitions-bound-the-page':
-    'a page ends where the first partition that was cut short ends, whatever the others hold',
-  'more-time-is-heard': 'a key ends only if it is still due when its end is written',
-  'ttl-clock-is-persisted':
-    'a partition with pending TTLs records its clock, so a restart does not reset them',
-  'renewal-only-extends': 'a renewal extends an existing TTL or claim, and never makes a key expire',
-  'retry-returns-first-result':
-    'a retried put with a TTL returns its first result, unless it acquires a lock',
-  'expiry-matches-version':
-    'a listing reports a key as permanent only if the listed version has no expiry time',
-  'one-holder-for-a-job': 'a job that somebody holds is handed out to nobody else, whoever was primary then',
-  'claims-are-versions':
-    'a job has another version with each claim, so nobody finishes it who does not hold it',
-  'attempts-are-counted': 'the attempt count of a job survives the release or expiry of its claim',
-  'attempts-are-limited': 'a job is not delivered again after its last permitted attempt',
-  'dead-letter-keeps-job': 'the log entry that removes a job from its queue also stores it as a dead letter',
-  'delayed-job-not-early': 'a delayed job is not delivered before its delay has passed',
-  'tied-keys-go-first': 'a key ends only once nothing is tied to it any more',
-  'txn-sees-in-flight': 'a transaction looks at the newest state, writes in flight included',
-  'feed-committed-only': 'whoever watches is told of committed entries alone',
-  'feed-without-gaps': 'a watch goes on where it was, or is told that something is missing',
-  'cursor-after-delivery': 'a watch cursor never covers a change that is still queued for its watcher',
-  'watch-needs-quorum': 'a watch counts as up to date only if the primary has a lease or a quorum',
-  'positions-name-epochs': 'a position that was told counts only if the log still has its epoch there',
-  'lease-checked-after-read': 'the lease is checked after the value was read',
-  'fresh-confirmation': 'a read without a lease is confirmed by requests sent after it arrived',
-  'clocks-compared': 'a wall clock that runs away from the monotonic one drops the leases held',
-  'peer-clocks-heard': 'a machine whose clock has fallen behind those of other workers drops the leases held',
-  'lease-ends-with-stream': 'a lease counts only while the stream to the backup that granted it lasts',
-  'lease-for-reads': 'a primary answers reads only with a lease or a confirmation',
-  'confirmed-where-asked': 'a worker that was told to confirm its reads answers none by a lease',
-  'no-entry-is-a-read': 'an answer that adds no entry waits and is checked as a read is',
-  'not-applied-needs-ring': '“not applied” is said only by a configuration in the ring that lacks the entry',
-  'lost-place-is-lasting': 'a primary whose append failed never serves in that epoch again',
-  'restart-loses-place': 'a restarted primary serves only after a new configuration names its new boot count',
-  'delete-at-promise': 'a replica is deleted only by a record whose epoch is at or above its promise',
-  'promise-survives-delete': 'the promise of a deleted replica stays',
-  'apply-committed-only': 'only entries known to be committed are applied to the table',
+    'A replica makes its promise durable before it reports its log to the leader of that epoch.',
+  'reject-below-promise': 'A replica rejects messages from an epoch below its promise.',
+  'append-needs-synced-epoch': 'A follower appends entries only in the epoch in which it is synced.',
+  'contiguous-prefix': 'An acknowledgement covers a contiguous log prefix; an entry after a gap is rejected.',
+  'no-truncation-in-synced-epoch':
+    'A replica never truncates its log within the epoch in which it is synced.',
+  'committed-never-truncated': 'A replica never truncates entries that it knows to be committed.',
+  'divergence-two-sided': 'Two logs diverge at the lower of their ends in the latest common epoch.',
+  'commit-quorum':
+    'An entry is committed when a majority of the voters, including the primary, has stored it.',
+  'voters-only': 'Learners never count toward a quorum.',
+  'commit-after-local-durable':
+    'The log of the primary counts toward a commit only up to its durable position.',
   'commit-needs-synced-epoch':
-    'a commit position counts only if received in the epoch the replica is synced in',
-  'commit-quorum': 'an entry is committed when a majority of the voters, the primary among them, holds it',
-  'voters-only': 'learners never count in a quorum',
-  'commit-after-durable-here': 'the primary’s own log counts for a commit only when it is durable',
-  'copy-before-log': 'a full copy is staged durably before the log switches to it',
-  'memory-of-acks':
-    'a replica that holds less than its peers saw it acknowledge counts as having lost its disk',
-  'boot-count-remembered': 'a store that comes back with a boot count seen before is an older image',
-  'commit-known-by-choice': 'a chosen replica that lacks a known commit position stops the failover',
-  'committed-reads': 'only committed state is readable',
-  'known-rows-follow-table': 'what a primary remembers of a row is replaced when the table shows a newer one',
-  'idempotency-before-precondition': 'an idempotency key is looked up before any precondition',
-  'idempotency-in-flight': 'a repeated request that meets its first try in flight gets that try’s outcome',
-  'log-time-by-monotonic-clocks':
-    'the time by which idempotency keys are forgotten goes on from the newest entry, whatever wall clocks show',
-  'awake-time-only': 'time in which a process was stopped does not age idempotency keys',
-  'no-writes-from-standstill':
-    'a write that may have waited while its worker stood still is refused: its idempotency key may be forgotten',
-  'young-keys-stay': 'no number of idempotency keys pushes out one that is younger than a minute',
-  'divergence-two-sided': 'logs part at the lower of the two ends of the newest common epoch',
-  'home-on-every-stream': 'a stream from a copy of the cluster, which has another home, is refused',
-  'store-names-worker': 'a store that belongs to another worker is not opened',
-  'addresses-of-this-home': 'addresses that a store brought from another home are not dialled',
-  'no-vote-until-compared':
-    'a store that was opened votes only once a controller or all other voters have compared it',
-  'older-image-by-runs': 'a store that lacks a run, or log transactions, that it once told of has no vote',
-  'vote-needs-known-home': 'a store that was last confirmed in a copy of the cluster has no vote',
-  'give-up-needs-quorum':
-    'a store is given up, and a replica deleted, only while a fence quorum is in sync without it',
-  'put-aside-until-whole':
-    'files put aside are deleted only for want of room, while a quorum of every partition is in sync elsewhere',
-  'committed-never-cut': 'entries that are known to be committed are never cut for a leader that lacks them',
-  'delete-by-order': 'a replica is deleted only when the controller orders it',
-  'emptied-is-silent':
-    'a replica that was emptied because its log was damaged has no vote until it was filled again',
-  'fence-store-ids': 'a fence counts only answers with the store ids in the record',
-  'loss-needs-code':
-    'a partition begins anew with fewer disks than a quorum only by the code that stands for just this loss',
-  'stale-fence-refused': 'a worker refuses a fence based on an older ring than it stores',
-  'no-impossible-epoch':
-    'an epoch far above all that is known, and above what clocks count to, is neither promised nor taken over',
-  'strangers-are-not-followed':
-    'a worker takes entries, rings and judgements of its disk only from workers that its ring names',
-  'access-never-older':
-    'a worker never takes an older document of who may do what: a right that was taken away stays away',
-  'guard-before-new-entry':
-    'the transaction that writes the first entry of a new format makes earlier releases refuse the file',
-  'gate-needs-every-worker':
-    'the ring allows a new format of data only while every worker is there and reads it',
-  'partitions-go-to-able-workers': 'a worker that cannot read what the ring allows gets no partitions',
-  'past-committed-only': 'what is read from a log afterwards, for a backup or a history, is committed',
-  'backup-without-gaps': 'a backup lacks no entry between the rows that it has read and its mark',
-  'manifest-after-files': 'a backup gets its manifest when all of its files are there, up to the mark',
-  'own-folder-for-each-life': 'a copy of a cluster never writes into the folder of its origin’s backups',
-  'retention-counts-good': 'only good backups count where old ones are deleted',
-  'retention-counts-past': 'a backup whose date is still to come pushes out none, and stays',
-  'newest-backup-stays': 'the newest good backup is never deleted',
-  'files-outlive-manifest': 'the files of a backup stay for two days after its manifest',
-  'log-tells-gaps': 'entries that were never archived are a gap which the next mark of the log tells of',
-  'log-mark-after-files': 'a mark of the archived log is written when the files of all partitions go so far',
-  'log-without-gaps': 'a backup is brought only to a mark to which the archived log leads without a gap',
-  'log-keeps-its-base':
-    'the backup from which the oldest instants are reached stays, and so does the log from there on',
-  'mark-needs-hold': 'a mark stands only if each primary still held its writes when all others had answered',
-  'mark-needs-lease': 'a primary vouches for a mark only with the right to answer a read',
-  'mark-needs-commit': 'a mark stands only if each of its positions was committed in its epoch',
+    'A follower accepts a commit position only from the epoch in which it is synced.',
+  'apply-committed-only': 'Only committed entries are applied to the table.',
+  'snapshot-before-log': 'A transferred snapshot is staged durably before the log switches to it.',
+  'fenced-primary-stops': 'A primary stops serving when it promises a higher epoch.',
+  'failed-append-ends-leadership': 'A primary whose append failed never serves in that epoch again.',
+  'restart-ends-leadership':
+    'A restarted primary serves only after a new configuration records its new boot count.',
+  'not-applied-needs-ring':
+    'A write is reported as not applied only if a committed configuration lacks its entry.',
+
+  // Reads and read leases
+  'committed-reads': 'Reads observe only committed state.',
+  'lease-for-reads': 'A primary serves a read only under a read lease or after a quorum round.',
+  'fresh-confirmation': 'A quorum read counts only requests that were sent after the read arrived.',
+  'quorum-reads-ignore-leases': 'A worker in the quorum read mode never serves a read under a lease.',
+  'no-op-write-is-a-read': 'A write that appends no entry is confirmed in the same way as a read.',
+  'lease-checked-after-read': 'The read lease is checked after the value has been read.',
+  'grant-echoes-send-time': 'A read lease starts when its request was sent, and the grant echoes that time.',
+  'fence-waits-for-grants':
+    'A replica responds to a fence only after the leases that it granted have expired or were released.',
+  'fence-waits-after-restart':
+    'A restarted replica responds to no fence until the leases from its previous boot have expired.',
+  'lease-release-matches-epoch': 'A lease release cancels only the grant of the epoch that it specifies.',
+  'no-lease-after-release': 'A primary that has released its leases acquires none again in that epoch.',
+  'lease-ends-with-connection':
+    'A read lease is dropped when the connection to the granting follower closes.',
+  'clock-jump-drops-leases':
+    'A worker drops its leases when its wall clock diverges from its monotonic clock.',
+  'clock-lag-drops-leases': 'A worker drops its leases when its clock falls behind the clocks of its peers.',
+  'row-cache-follows-table': 'A cached row is replaced when a newer version is applied to the table.',
+  'list-includes-unapplied':
+    'A listing atomically includes the committed entries that are not yet applied to the table.',
+  'partial-results-bound-page':
+    'A result page ends at the first key at which the result of any partition was truncated.',
+  'txn-sees-in-flight': 'A transaction reads the latest state, including writes in flight.',
+
+  // Idempotent retries
+  'idempotency-before-precondition': 'The idempotency key is looked up before any precondition is evaluated.',
+  'idempotency-in-flight':
+    'A retry whose first attempt is still in flight receives the outcome of that attempt.',
+  'log-time-is-monotonic':
+    'Idempotency records expire by the log time, which advances by monotonic clocks only.',
+  'log-time-excludes-pauses': 'A process pause does not age idempotency records.',
+  'no-writes-after-long-pause':
+    'A worker rejects writes that may have waited through a long pause, as their records may have expired.',
+  'idempotency-min-ttl-enforced': 'An idempotency record is never evicted before its minimum TTL.',
+  'retry-returns-first-result':
+    'A retried put with a TTL returns its first result, unless it acquires a lock.',
+
+  // TTLs and queues
+  'expiry-rechecks-ttl':
+    'A key or job claim expires only if it was not renewed before the expiry is written.',
+  'ttl-clock-is-persisted':
+    'A partition with pending TTLs persists its clock, so a restart does not reset them.',
+  'renewal-only-extends':
+    'A renewal extends an existing TTL or claim, and never adds a TTL to a permanent key.',
+  'expiry-matches-version':
+    'A listing reports a key as permanent only if the listed version has no expiry time.',
+  'dependents-deleted-first': 'An owner key is deleted only after all of its dependent keys.',
+  'one-claim-per-job': 'A claimed job is not delivered to another consumer, even after a failover.',
+  'claim-changes-version':
+    'Each claim changes the version of a job, so only the current consumer can complete it.',
+  'attempts-are-counted': 'The attempt count of a job survives the release or expiry of its claim.',
+  'attempts-are-limited': 'A job is not delivered again after its last permitted attempt.',
+  'dead-letter-keeps-job': 'The log entry that removes a job from its queue also stores it as a dead letter.',
+  'delayed-job-not-early': 'A delayed job is not delivered before its delay has passed.',
+
+  // Watches
+  'feed-committed-only': 'Watchers receive only committed entries.',
+  'feed-without-gaps': 'A watch resumes at its last position, or reports a gap.',
+  'cursor-after-delivery': 'A watch cursor never covers a change that is still queued for its watcher.',
+  'watch-needs-quorum': 'A watch is reported as up to date only if the primary has a read lease or a quorum.',
+  'position-matches-epoch': 'A reported position is valid only if the log still has the same epoch there.',
+
+  // Stale, lost and cloned disks
+  'no-vote-until-verified':
+    'After a start, a local store votes only once a controller or all other voters have verified it.',
+  'stale-disk-has-no-vote':
+    'A local store that lacks a boot or log transactions that it reported earlier does not vote.',
+  'boot-count-not-reused': 'A local store that reuses an earlier boot count is treated as stale.',
+  'lost-acks-detected':
+    'A replica that lacks entries that it has acknowledged is treated as having lost its disk.',
+  'discarded-log-has-no-vote':
+    'A replica whose corrupt log was discarded does not vote until it has been rebuilt.',
+  'store-matches-worker': 'A worker does not open a local store that belongs to another worker.',
+  'peer-matches-deployment':
+    'A peer connection from a clone of the cluster, which has another deployment ID, is rejected.',
+  'addresses-match-deployment':
+    'A worker does not dial addresses that were stored under another deployment ID.',
+  'vote-needs-known-deployment':
+    'A local store that was last verified in a clone of the cluster does not vote.',
+
+  // Deletion of data
+  'discard-needs-quorum':
+    'A local store is quarantined, or a replica deleted, only while a fence quorum is in sync without it.',
+  'quarantine-retained':
+    'Quarantined files are deleted only under disk pressure, while every partition has a quorum in sync.',
+  'delete-needs-command': 'A replica is deleted only on a command from the controller.',
+  'delete-at-promise':
+    'A replica is deleted only if the epoch of the partition record is at or above its promise.',
+  'promise-survives-delete': 'The promise of a replica is retained after the replica is deleted.',
+
+  // Security
+  'epoch-in-range':
+    'An epoch far above both the known epochs and the wall clock is neither promised nor accepted.',
+  'non-members-rejected':
+    'A worker accepts entries, rings and reports about its disk only from members of its ring.',
+  'policy-version-monotonic':
+    'A worker never accepts an older access policy, so a revoked permission stays revoked.',
+
+  // Upgrades
+  'format-guard-before-entry':
+    'The transaction that writes the first entry of a new format makes older releases reject the file.',
+  'format-gate-needs-all-workers':
+    'The ring enables a new data format only while every worker is up and supports it.',
+  'placement-needs-format-support':
+    'A worker that cannot read the enabled data format is assigned no partitions.',
+
+  // Backups and restores
+  'cut-needs-write-pause':
+    'A consistent cut is valid only if every primary paused writes until all primaries had responded.',
+  'cut-needs-lease': 'A primary confirms a consistent cut only under a read lease or after a quorum round.',
+  'cut-needs-commit': 'A consistent cut is valid only if each of its positions was committed in its epoch.',
+  'history-committed-only': 'Backups and version history read only committed entries from the log.',
+  'backup-without-gaps':
+    'A backup contains every entry between the rows that it has read and its consistent cut.',
+  'manifest-after-files': 'The manifest of a backup is written only after all of its files.',
+  'directory-per-incarnation': 'A clone of a cluster never writes to the backup directory of the original.',
+  'retention-counts-successful': 'Retention counts only successful backups.',
+  'retention-counts-past': 'Retention neither counts nor deletes a backup that is dated in the future.',
+  'latest-backup-retained': 'The latest successful backup is never deleted.',
+  'files-outlive-manifest': 'The files of a backup are retained for two days after its manifest is deleted.',
+  'archive-records-gaps': 'The next restore point records a gap if entries were never archived.',
+  'restore-point-after-files':
+    'A restore point is written only after the log of every partition is archived up to it.',
+  'replay-without-gaps':
+    'A restore point is used only if the log archive leads from a backup to it without a gap.',
+  'base-backup-retained':
+    'The base backup of the oldest restore point is retained, along with the log archive after it.',
   'restored-before-ring':
-    'the first ring of what is restored names only stores that came into being with their part of the backup',
-  'restore-needs-empty-store': 'a backup never takes the place of data, or of a store that a ring names',
-  'returned-only-as-compared':
-    'a key comes back out of a backup only if it still is as it was when the two were compared',
-  'ended-stays-away': 'a key whose time is over does not come back out of a backup into a store that runs',
-  'chosen-stays-voter': 'the chosen replica is a voter of the new configuration',
+    'The initial ring of a restored cluster lists only local stores that have loaded their part of the backup.',
+  'restore-needs-empty-store': 'A restore never replaces existing data or a local store that a ring lists.',
+  'key-restore-is-conditional':
+    'A key is restored only if it has not changed since it was compared with the backup.',
+  'expired-keys-not-restored': 'An expired key is not restored into a running cluster.',
 } as const;
 
 export type RuleName = keyof typeof ruleTexts;

@@ -50,7 +50,7 @@ export function* returnedRows(
     const deadline = deadlineOf(row);
     const leftMs = deadline === undefined ? null : deadline.at - source.logTime - passedMs;
     if (deadline?.owner !== undefined) hasTied = true;
-    else if (leftMs === null || !holds('ended-stays-away')) yield rowOf(row);
+    else if (leftMs === null || !holds('expired-keys-not-restored')) yield rowOf(row);
     else if (leftMs > 0) yield { ...rowOf(row), ttl: leftMs / 1_000 };
     else ended();
   }

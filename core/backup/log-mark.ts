@@ -105,7 +105,7 @@ type Reached = Pick<Manifest, 'outcome' | 'partitionCount' | 'highestEpoch' | 'p
 /** Returns whether the archive contains every entry committed between the backup and the restore point. */
 export function reachesMark(backup: Reached, { fromEpoch, partitions }: LogMark): boolean {
   if (backup.outcome !== 'good' || backup.partitionCount !== partitions.length) return false;
-  if (!holds('log-without-gaps')) return true;
+  if (!holds('replay-without-gaps')) return true;
   return (
     backup.highestEpoch >= fromEpoch &&
     backup.partitions.every(({ partition, seq }) => {

@@ -71,7 +71,7 @@ export class LoggedPositions {
     const part = this.parts[partition];
     if (part === undefined || afterSeq <= part.throughSeq) return;
     part.throughSeq = afterSeq;
-    if (part.sinceSeq >= 0 && !holds('log-tells-gaps')) return;
+    if (part.sinceSeq >= 0 && !holds('archive-records-gaps')) return;
     if (part.sinceSeq >= 0) this.lossCount += 1;
     part.sinceSeq = afterSeq;
     this.gaps += 1;
@@ -102,7 +102,8 @@ export class LoggedPositions {
    */
   reach({ positions }: Pick<Mark, 'positions'>): 'waiting' | 'reached' | 'passed' {
     if (positions.some(({ partition, seq }) => (this.parts[partition]?.sinceSeq ?? 0) > seq)) return 'passed';
-    const isWhole = !positions.some((position) => this.isBehind(position)) || !holds('log-mark-after-files');
+    const isWhole =
+      !positions.some((position) => this.isBehind(position)) || !holds('restore-point-after-files');
     return isWhole ? 'reached' : 'waiting';
   }
 

@@ -29,7 +29,7 @@ const partitionDigits = 3;
  * @param home - The deployment ID of the ring store, or '' if none is configured.
  */
 export function storeFolder(clusterId: string, life: string, home: string): string {
-  const ofHome = home === '' || !holds('own-folder-for-each-life') ? '' : `-${home.slice(0, homeLength)}`;
+  const ofHome = home === '' || !holds('directory-per-incarnation') ? '' : `-${home.slice(0, homeLength)}`;
   return `${safeName(clusterId)}/${safeName(life === '' ? 'first' : life)}${safeName(ofHome)}`;
 }
 

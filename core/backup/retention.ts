@@ -102,8 +102,8 @@ export function planRetention(
   }
   const good = newestFirst.filter(isGood);
   const [newestGood] = good;
-  if (newestGood !== undefined && holds('newest-backup-stays')) kept.add(newestGood);
-  if (logMs !== keepNoLog && holds('log-keeps-its-base'))
+  if (newestGood !== undefined && holds('latest-backup-retained')) kept.add(newestGood);
+  if (logMs !== keepNoLog && holds('base-backup-retained'))
     for (const base of [...basesOfWindow(good, logMs, archive), ...futureBases(good, logMs, archive)])
       kept.add(base);
   // A partial backup is useful only until there is a newer successful one.
@@ -118,7 +118,7 @@ const isGood = ({ outcome }: KeptBackup) => outcome === 'good';
 const instantOf = ({ mark, begunAtMs }: KeptBackup) => mark?.wallMs ?? begunAtMs;
 
 function selectedBy(keep: Keep, newestFirst: readonly KeptBackup[]): KeptBackup[] {
-  const counted = newestFirst.filter((backup) => isGood(backup) || !holds('retention-counts-good'));
+  const counted = newestFirst.filter((backup) => isGood(backup) || !holds('retention-counts-successful'));
   const selected = counted.slice(0, keep.last);
   for (const period of periods) {
     const seen = new Set<number>();
@@ -170,7 +170,7 @@ export function logNeededFromMs(
   archive: ArchivedRanges,
 ): number {
   const good = backups.filter(isGood).sort((a, b) => b.begunAtMs - a.begunAtMs);
-  const bases = holds('log-keeps-its-base') ? basesOfWindow(good, logMs, archive) : [];
+  const bases = holds('base-backup-retained') ? basesOfWindow(good, logMs, archive) : [];
   return Math.min(archive.endMs - logMs, ...bases.map(({ begunAtMs }) => begunAtMs));
 }
 

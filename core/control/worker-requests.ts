@@ -81,7 +81,7 @@ export class WorkerRequests {
   publish(now: number): void {
     const { record } = this.document;
     if (record === null || record.version <= this.publishedVersion) return;
-    this.isPlaced ||= hasCurrentAddresses(record, this.workers) || !holds('addresses-of-this-home');
+    this.isPlaced ||= hasCurrentAddresses(record, this.workers) || !holds('addresses-match-deployment');
     if (!this.isPlaced) return;
     this.publishedVersion = record.version;
     for (const facts of this.workers.all()) this.sendRing(facts, now);

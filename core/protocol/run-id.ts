@@ -75,6 +75,6 @@ export function isAble(runId: string, ability: Ability): boolean {
  * matches any other.
  */
 export function isSameHome(own: string, other: string): boolean {
-  if (!holds('home-on-every-stream')) return true;
+  if (!holds('peer-matches-deployment')) return true;
   return own === '' || other === '' || own === other;
 }

@@ -22,7 +22,7 @@ export interface HeardRun {
  * position that the previous one reached.
  */
 export function doubtByRuns(heard: HeardRun, runs: readonly StoreRun[]): string {
-  if (!holds('older-image-by-runs')) return '';
+  if (!holds('stale-disk-has-no-vote')) return '';
   if (!isRunOf(heard, runs)) return 'it is an older image: it lacks a run that was seen';
   const at = runs.findIndex(({ runId }) => runId === heard.runId);
   const next = at < 0 ? undefined : runs[at + 1];

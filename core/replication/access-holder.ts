@@ -43,7 +43,7 @@ export class AccessHolder {
   offer(copy: AccessCopy, from: 'controller' | 'peer'): void {
     const { context } = this;
     if (!this.isOn) return;
-    if (copy.version <= this.newest && holds('access-never-older')) {
+    if (copy.version <= this.newest && holds('policy-version-monotonic')) {
       if (from === 'controller') this.compared();
       return;
     }

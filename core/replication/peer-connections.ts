@@ -65,7 +65,7 @@ export class PeerConnections {
       if (replica.leader === null || progress === undefined || progress.state === 'distrusted') continue;
       this.copies.end(progress);
       progress.state = 'unknown';
-      if (holds('lease-ends-with-stream')) progress.leaseUntil = -Infinity;
+      if (holds('lease-ends-with-connection')) progress.leaseUntil = -Infinity;
       progress.nextSeq = progress.matchSeq + 1;
       progress.syncNumber += 1;
       this.context.changed(replica);
@@ -78,5 +78,5 @@ export class PeerConnections {
  * store look like a stale disk.
  */
 function hasImpossibleCount({ bootCount }: PeerRun, seen: PeerRun | undefined): boolean {
-  return bootCount > (seen?.bootCount ?? 0) + leapMax && holds('no-impossible-epoch');
+  return bootCount > (seen?.bootCount ?? 0) + leapMax && holds('epoch-in-range');
 }

@@ -103,7 +103,8 @@ export class ReplicaMachine {
       }
       context.standing.opened(recovered);
       const home = homeOfRun(context.self.runId);
-      context.addressesKnown = (home !== '' && recovered.home === home) || !holds('addresses-of-this-home');
+      context.addressesKnown =
+        (home !== '' && recovered.home === home) || !holds('addresses-match-deployment');
       if (recovered.ring !== null) this.parts.ringChange.adopt(decodeRing(recovered.ring));
       for (const { partition, appliedLogTime, tail } of recovered.replicas) {
         const replica = context.replica(partition);

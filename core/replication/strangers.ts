@@ -34,7 +34,7 @@ export function isMember(ring: RingRecord | null, id: WorkerId): boolean {
 /** Returns whether a message from a non-member is accepted. Rejected messages are counted and logged. */
 export function isTakenFromStranger(context: Context, peer: PeerState, message: PeerMessage): boolean {
   const isJudgement = message.type === 'compared' && message.doubt !== '';
-  if ((!isJudgement && !leading.has(message.type)) || !holds('strangers-are-not-followed')) return true;
+  if ((!isJudgement && !leading.has(message.type)) || !holds('non-members-rejected')) return true;
   context.measured.strangersIgnored += 1;
   const { id, runId } = peer.run;
   context.logSeldom('not followed: the ring does not name it', { peer: id, runId, message: message.type });

@@ -32,7 +32,7 @@ export function clockValue(wall: number): number {
  * @param wall - The wall-clock time, or 0 to ignore the local clock.
  */
 export function isPossibleEpoch(epoch: number, known: number, wall: number): boolean {
-  if (epoch <= known + leapMax || !holds('no-impossible-epoch')) return true;
+  if (epoch <= known + leapMax || !holds('epoch-in-range')) return true;
   const clock = clockValue(wall);
   return epoch < epochsMax && (clock === 0 || epoch % turn <= clock + leapMax);
 }

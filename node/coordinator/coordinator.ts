@@ -91,7 +91,7 @@ export class Coordinator {
   write(operation: WriteOperation, done: (outcome: WriteOutcome) => void): void {
     const deadline = this.deadline();
     const mayHaveWaited = this.standstill.isJustOver(deadline - this.options.limits.requestDeadlineMs);
-    if (mayHaveWaited && holds('no-writes-from-standstill')) {
+    if (mayHaveWaited && holds('no-writes-after-long-pause')) {
       const detail = 'this worker stood still, and the write may be older than the store remembers';
       return done({ type: 'notApplied', reason: 'unavailable', detail });
     }

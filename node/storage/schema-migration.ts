@@ -77,7 +77,7 @@ export function prepareFor(
   database: Database.Database,
   migrations: readonly Migration[],
 ): void {
-  if (dataFormat <= oldestFormat || !holds('guard-before-new-entry')) return;
+  if (dataFormat <= oldestFormat || !holds('format-guard-before-entry')) return;
   const needed = migrations.find((migration) => migration.dataFormat === dataFormat);
   assert(needed !== undefined, 'a new format of data has its migration', { dataFormat });
   runThrough(needed.number, database, migrations);

@@ -85,7 +85,7 @@ function finishCopy(table: TableFile, { partition, copyNumber, baseSeq }: LogSum
   if ((table.replica(partition)?.copyNumber ?? 0) !== copyNumber) {
     const stage = table.stageOf(partition);
     if (stage?.number !== copyNumber || !stage.complete) {
-      if (holds('copy-before-log')) throw lost(partition, `the table lacks copy ${copyNumber}`);
+      if (holds('snapshot-before-log')) throw lost(partition, `the table lacks copy ${copyNumber}`);
       const empty = { number: copyNumber, atSeq: baseSeq, chunk: 0, rows: new Uint8Array(0), last: true };
       if (stage?.number !== copyNumber) table.stage(partition, empty);
     }

@@ -18,45 +18,45 @@ const placeSeedsMax = 40;
 
 /** Rules whose mutation the simulation cannot reach or observe, mapped to the test that covers them. */
 const shownElsewhere: Partial<Record<MutationName, string>> = {
-  'home-on-every-stream': 'unit/protocol/run-id',
-  'addresses-of-this-home': 'integration/launcher/folders',
-  'guard-before-new-entry': 'storage/new-formats',
-  'gate-needs-every-worker': 'unit/control/format-gate',
-  'partitions-go-to-able-workers': 'unit/control/format-gate',
+  'peer-matches-deployment': 'unit/protocol/run-id',
+  'addresses-match-deployment': 'integration/launcher/folders',
+  'format-guard-before-entry': 'storage/new-formats',
+  'format-gate-needs-all-workers': 'unit/control/format-gate',
+  'placement-needs-format-support': 'unit/control/format-gate',
   // Under tolerated faults, a reported position is never overwritten.
-  'positions-name-epochs': 'unit/replication/change-reads',
-  'put-aside-until-whole': 'unit/control/plan-store-requests',
+  'position-matches-epoch': 'unit/replication/change-reads',
+  'quarantine-retained': 'unit/control/plan-store-requests',
   // This rule only shortens the window in which a read lease is wrong; it does not eliminate it.
-  'peer-clocks-heard': 'unit/replication/clock-comparison',
+  'clock-lag-drops-leases': 'unit/replication/clock-comparison',
   // The controller never sends a command that this rule forbids.
   'delete-at-promise': 'storage/log-file',
   // Only one in thousands of seeds detects these.
   'divergence-two-sided': 'unit/replication/divergence',
-  'commit-known-by-choice': 'unit/control/choice',
+  'leader-has-known-commits': 'unit/control/choice',
   // Redundant with the comparison of run lists, which detects a stale disk first.
-  'boot-count-remembered': 'unit/control/choice',
+  'boot-count-not-reused': 'unit/control/choice',
   // Under tolerated faults, other replicas always hold the data that these rules protect.
-  'store-names-worker': 'storage/store-owner',
-  'give-up-needs-quorum': 'unit/control/plan-store-requests',
-  'committed-never-cut': 'unit/replication/whose-store',
-  'delete-by-order': 'unit/replication/whose-store',
+  'store-matches-worker': 'storage/store-owner',
+  'discard-needs-quorum': 'unit/control/plan-store-requests',
+  'committed-never-truncated': 'unit/replication/whose-store',
+  'delete-needs-command': 'unit/replication/whose-store',
   // A primary is rarely deposed in the milliseconds that a consistent cut takes.
-  'mark-needs-lease': 'unit/replication/write-hold',
+  'cut-needs-lease': 'unit/replication/write-hold',
   // The controller never sends a restore command to a worker that holds data.
   'restore-needs-empty-store': 'unit/replication/restore-into-data',
   // The simulation does not write backups.
-  'past-committed-only': 'unit/replication/change-reads',
+  'history-committed-only': 'unit/replication/change-reads',
   'backup-without-gaps': 'storage/backup-files',
   'manifest-after-files': 'unit/backup/backup-run',
-  'own-folder-for-each-life': 'unit/backup/names',
-  'retention-counts-good': 'unit/backup/retention',
+  'directory-per-incarnation': 'unit/backup/names',
+  'retention-counts-successful': 'unit/backup/retention',
   'retention-counts-past': 'unit/backup/retention',
-  'newest-backup-stays': 'unit/backup/retention',
+  'latest-backup-retained': 'unit/backup/retention',
   'files-outlive-manifest': 'unit/backup/retention',
-  'log-without-gaps': 'unit/backup/restorable',
-  'log-keeps-its-base': 'unit/backup/retention',
-  'returned-only-as-compared': 'unit/backup/compared-rows',
-  'ended-stays-away': 'unit/backup/returned-rows',
+  'replay-without-gaps': 'unit/backup/restorable',
+  'base-backup-retained': 'unit/backup/retention',
+  'key-restore-is-conditional': 'unit/backup/compared-rows',
+  'expired-keys-not-restored': 'unit/backup/returned-rows',
 };
 
 /** Returns the reason why the simulation skips this mutation, or null if it tests it. */

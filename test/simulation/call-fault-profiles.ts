@@ -38,14 +38,14 @@ function pausedLockHolders(profile: Profile): void {
 }
 
 export const callFaultProfiles: Partial<Record<MutationName, FaultProfile>> = {
-  'more-time-is-heard': (profile) => {
+  'expiry-rechecks-ttl': (profile) => {
     run(profile, { session: 12 });
     slowDisks(profile);
   },
   'ttl-clock-is-persisted': (profile) => run(profile, { session: 1 }, { restartsWhenIdle: true }),
-  'tied-keys-go-first': (profile) => run(profile, { session: 4 }),
-  'one-holder-for-a-job': jobsDuringFailovers,
-  'claims-are-versions': jobsDuringFailovers,
+  'dependents-deleted-first': (profile) => run(profile, { session: 4 }),
+  'one-claim-per-job': jobsDuringFailovers,
+  'claim-changes-version': jobsDuringFailovers,
   'attempts-are-counted': jobsDuringFailovers,
   'attempts-are-limited': jobsDuringFailovers,
   'dead-letter-keeps-job': jobsDuringFailovers,
@@ -83,9 +83,9 @@ export const callFaultProfiles: Partial<Record<MutationName, FaultProfile>> = {
     run(profile, { watcher: 3, register: 1 }, { pauseMs: 500, proxyOutageMs: 9_000 }),
   'lock-counts-from-request': pausedLockHolders,
   'lock-checks-wall-clock': pausedLockHolders,
-  'list-joins-memory': listings,
+  'list-includes-unapplied': listings,
   // Several workers have more keys than fit in their part of a page.
-  'cut-partitions-bound-the-page': (profile) => {
+  'partial-results-bound-page': (profile) => {
     listings(profile);
     Object.assign(profile.clients, { keys: 40, valueBytes: 1_000 });
     profile.applications.thresholds = { listingResponseBytes: 1 };

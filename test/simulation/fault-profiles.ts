@@ -121,14 +121,14 @@ const byRule: Partial<Record<MutationName, FaultProfile>> = {
   ...callFaultProfiles,
   ...markFaultProfiles,
   // Two controllers compete for the same epoch, and many of their swaps time out.
-  'allocation-must-answer': (profile) => {
+  'epoch-allocation-confirmed': (profile) => {
     swift(profile);
     slowDisks(profile);
     Object.assign(profile.ringStore, { unknownChance: 0.6, timeoutMs: 15 });
     profile.controllers = 2;
     faults(profile, { kill: 4, isolate: 2 }, 500);
   },
-  'one-epoch-one-choice': (profile) => {
+  'one-leader-per-epoch': (profile) => {
     swift(profile);
     Object.assign(profile, { plot: 'strandedLeader', workers: 4, awayMs: 500 });
     faults(profile, { kill: 3, drain: 2 }, 800);
@@ -139,9 +139,9 @@ const byRule: Partial<Record<MutationName, FaultProfile>> = {
     profile.clients.keys = 3;
     faults(profile, { kill: 3 }, 700);
   },
-  'adopted-without-higher-promise': unheardRing,
-  'adopted-without-later-sync': unheardRing,
-  'loss-needs-code': (profile, random) => {
+  'ring-recovery-checks-promises': unheardRing,
+  'ring-recovery-checks-synced-epochs': unheardRing,
+  'data-loss-needs-token': (profile, random) => {
     profile.losesMost = random.chance(0.5);
     profile.workers = 4;
     profile.limits.replacementDelayMs = 2_500;
@@ -151,7 +151,7 @@ const byRule: Partial<Record<MutationName, FaultProfile>> = {
     return faults(profile, { ringLost: 2, kill: 3, drain: 1 }, 700);
   },
   // A partitioned primary has the longest log, and returns when its successor is down.
-  'choose-greatest-synced': (profile) => {
+  'select-greatest-synced': (profile) => {
     swift(profile);
     Object.assign(profile, { plot: 'longTail', workers: 3, partitions: 1 });
     Object.assign(profile.clients, { count: 12, keys: 3 });
@@ -166,7 +166,7 @@ const byRule: Partial<Record<MutationName, FaultProfile>> = {
     Object.assign(profile, { workers: 3, awayMs: 3_000 });
     faults(profile, { wipe: 3, kill: 2, powerLoss: 2 }, 500);
   },
-  'emptied-is-silent': (profile) => {
+  'discarded-log-has-no-vote': (profile) => {
     Object.assign(profile, { awayMs: 1_500, partitions: 8, controllers: 1 });
     faults(profile, { damageLog: 3, kill: 4 }, 400);
   },
@@ -178,7 +178,7 @@ const byRule: Partial<Record<MutationName, FaultProfile>> = {
     profile.limits.replacementDelayMs = 8_000;
     faults(profile, { drain: 4, wipe: 3, kill: 2 }, 400);
   },
-  'lead-names-choice': (profile) => {
+  'lead-matches-selection': (profile) => {
     swift(profile);
     Object.assign(profile.network, { reorderChance: 0.1, duplicateChance: 0.9, lateMs: 300 });
     profile.workers = 3;
@@ -189,12 +189,12 @@ const byRule: Partial<Record<MutationName, FaultProfile>> = {
     slowDisks(profile);
     faults(profile, { kill: 3, drain: 2, powerLoss: 2 }, 400);
   },
-  'refuse-below-promise': (profile) => {
+  'reject-below-promise': (profile) => {
     unrulyMessages(profile, 400);
     profile.slowLinkChance = 0.25;
     faults(profile, { pause: 4, diskFull: 1, leave: 2, partial: 3, isolate: 2, oneWay: 2, kill: 1 }, 400);
   },
-  'no-cut-within-synced-epoch': (profile) => {
+  'no-truncation-in-synced-epoch': (profile) => {
     unrulyMessages(profile, 1_500);
     faults(profile, { kill: 3, breakStream: 3, partial: 2, wipe: 1, damage: 1 }, 300);
     profile.limits.maxLogBytesPerPartition = 4_096;
@@ -203,7 +203,7 @@ const byRule: Partial<Record<MutationName, FaultProfile>> = {
     longLeases(profile);
     faults(profile, { twin: 4, isolate: 1 }, 800);
   },
-  'lease-release-names-epoch': (profile) => {
+  'lease-release-matches-epoch': (profile) => {
     profile.plot = 'lateLeaseRelease';
     profile.clients.keys = 3;
     faults(profile, { drain: 1 }, 1_000);
@@ -218,7 +218,7 @@ const byRule: Partial<Record<MutationName, FaultProfile>> = {
     profile.clients.keys = 3;
     faults(profile, { drain: 1 }, 1_000);
   },
-  'quiet-after-restart': (profile) => {
+  'fence-waits-after-restart': (profile) => {
     longLeases(profile);
     profile.awayMs = 50;
     faults(profile, { twin: 3, kill: 6, killSeveral: 2 }, 250);
@@ -227,12 +227,12 @@ const byRule: Partial<Record<MutationName, FaultProfile>> = {
     profile.awayMs = 3_000;
     faults(profile, { pause: 4 }, 1_200);
   },
-  'clocks-compared': stoppedMachines,
-  'confirmed-where-asked': (profile) => {
+  'clock-jump-drops-leases': stoppedMachines,
+  'quorum-reads-ignore-leases': (profile) => {
     stoppedMachines(profile);
     profile.reads = 'quorum';
   },
-  'lease-ends-with-stream': (profile) => {
+  'lease-ends-with-connection': (profile) => {
     stoppedMachines(profile);
     profile.leasesMeetStoppedClocks = true;
   },
@@ -248,13 +248,13 @@ const byRule: Partial<Record<MutationName, FaultProfile>> = {
     profile.awayMs = 100;
     faults(profile, { drain: 4, killController: 2 }, 300);
   },
-  'lost-place-is-lasting': (profile) => {
+  'failed-append-ends-leadership': (profile) => {
     slowDisks(profile);
     Object.assign(profile.network, { delayMs: 0.2, jitterMs: 0.2 });
     profile.awayMs = 50;
     faults(profile, { diskFull: 5 }, 300);
   },
-  'restart-loses-place': (profile) => {
+  'restart-ends-leadership': (profile) => {
     profile.awayMs = 20;
     faults(profile, { kill: 5, powerLoss: 2 }, 400);
   },
@@ -277,8 +277,8 @@ const byRule: Partial<Record<MutationName, FaultProfile>> = {
     profile.awayMs = 3_000;
     faults(profile, { isolate: 4 }, 1_500);
   },
-  'commit-after-durable-here': (profile) => slowDisks(profile),
-  'copy-before-log': (profile) => {
+  'commit-after-local-durable': (profile) => slowDisks(profile),
+  'snapshot-before-log': (profile) => {
     profile.limits.maxLogBytesPerPartition = 4_096;
     profile.limits.maxSyncBytes = 5_000;
     profile.partitions = 2;
@@ -288,10 +288,10 @@ const byRule: Partial<Record<MutationName, FaultProfile>> = {
     profile.awayMs = 300;
     faults(profile, { wipe: 3, kill: 4, powerLoss: 3, drain: 2 }, 300);
   },
-  'memory-of-acks': (profile) => {
+  'lost-acks-detected': (profile) => {
     faults(profile, { forgetRun: 4, breakStream: 1 }, 300);
   },
-  'boot-count-remembered': (profile) => {
+  'boot-count-not-reused': (profile) => {
     faults(profile, { rollBack: 5, kill: 3, breakStream: 1 }, 300);
     profile.awayMs = 50;
   },
@@ -307,32 +307,32 @@ const byRule: Partial<Record<MutationName, FaultProfile>> = {
     profile.disk.commitJitterMs = 300;
     faults(profile, { kill: 4, isolate: 3, partial: 3, twin: 2 }, 300);
   },
-  'log-time-by-monotonic-clocks': (profile) => {
+  'log-time-is-monotonic': (profile) => {
     repeatedWrites(profile);
     profile.clocksJump = true;
   },
-  'young-keys-stay': (profile) => {
+  'idempotency-min-ttl-enforced': (profile) => {
     repeatedWrites(profile);
     profile.limits.maxIdempotencyKeysPerPartition = 10;
   },
   // With a single worker, a pause stops the whole cluster.
-  'awake-time-only': (profile) => {
+  'log-time-excludes-pauses': (profile) => {
     standstills(profile);
     Object.assign(profile, { replicationFactor: 1, workers: 1 });
   },
-  'no-writes-from-standstill': standstills,
+  'no-writes-after-long-pause': standstills,
   'divergence-two-sided': (profile) => {
     slowDisks(profile);
     faults(profile, { ...disagreement, kill: 4 }, 300);
   },
-  'access-never-older': (profile) => {
+  'policy-version-monotonic': (profile) => {
     unrulyMessages(profile, 1_500);
     Object.assign(profile, { changesAccess: true, controllers: 2 });
     faults(profile, { kill: 3, partial: 2 }, 500);
   },
-  'no-impossible-epoch': hostilePeers,
-  'strangers-are-not-followed': hostilePeers,
-  'stale-fence-refused': (profile) => {
+  'epoch-in-range': hostilePeers,
+  'non-members-rejected': hostilePeers,
+  'stale-fence-rejected': (profile) => {
     unrulyMessages(profile, 1_500);
     profile.controllers = 2;
     faults(profile, { killController: 3, partial: 2, oneWay: 2, kill: 2, isolate: 2 }, 300);
@@ -344,30 +344,30 @@ const byRule: Partial<Record<MutationName, FaultProfile>> = {
   },
   'fresh-confirmation': cutOffReaders,
   'lease-for-reads': cutOffReaders,
-  'no-vote-until-compared': olderDisks,
-  'older-image-by-runs': olderDisks,
-  'committed-never-cut': olderDisks,
-  'give-up-needs-quorum': (profile) => {
+  'no-vote-until-verified': olderDisks,
+  'stale-disk-has-no-vote': olderDisks,
+  'committed-never-truncated': olderDisks,
+  'discard-needs-quorum': (profile) => {
     olderDisks(profile);
     profile.workers = 4;
     faults(profile, { olderImage: 4, clonedDisk: 2, kill: 4, killSeveral: 3, drain: 3 }, 300);
   },
-  'vote-needs-known-home': (profile) => {
+  'vote-needs-known-deployment': (profile) => {
     olderDisks(profile);
     faults(profile, { clonedDisk: 5, kill: 4, killSeveral: 1 }, 400);
   },
-  'store-names-worker': (profile) => {
+  'store-matches-worker': (profile) => {
     profile.awayMs = 1_000;
     profile.clients.keys = 3;
     faults(profile, { swapDisks: 5, kill: 2 }, 500);
   },
-  'delete-by-order': (profile) => {
+  'delete-needs-command': (profile) => {
     unrulyMessages(profile, 1_500);
     profile.workers = 4;
     profile.limits.replacementDelayMs = 2_500;
     faults(profile, { drain: 5, swapDisks: 2, slowLink: 2, olderImage: 2, kill: 2 }, 300);
   },
-  'chosen-stays-voter': (profile) => faults(profile, { drain: 5, kill: 3, wipe: 1 }, 300),
+  'leader-stays-voter': (profile) => faults(profile, { drain: 5, kill: 3, wipe: 1 }, 300),
 };
 
 export function faultProfileFor(rule: MutationName): FaultProfile {

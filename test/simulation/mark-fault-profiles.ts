@@ -21,13 +21,13 @@ function archived(profile: Profile): void {
 
 export const markFaultProfiles: Partial<Record<RuleName, FaultProfile>> = {
   // The command to resume writes reaches some workers late.
-  'mark-needs-hold': (profile) => {
+  'cut-needs-write-pause': (profile) => {
     marks(profile);
     Object.assign(profile.network, { delayMs: 1, jitterMs: 1, reorderChance: 0.2, lateMs: 300 });
     faults(profile, { slowLink: 2 }, 2_000);
   },
   // Primaries are reachable from the controller but not from their followers, and are then killed.
-  'mark-needs-commit': (profile) => {
+  'cut-needs-commit': (profile) => {
     marks(profile);
     Object.assign(profile.limits, {
       readLeaseDurationMs: 3_000,
@@ -37,11 +37,11 @@ export const markFaultProfiles: Partial<Record<RuleName, FaultProfile>> = {
     Object.assign(profile, { replicationFactor: 2, workers: 4, awayMs: 3_000 });
     faults(profile, { partial: 4, kill: 3 }, 300);
   },
-  'log-tells-gaps': (profile) => {
+  'archive-records-gaps': (profile) => {
     archived(profile);
     faults(profile, { kill: 3, killController: 1 }, 500);
   },
-  'log-mark-after-files': (profile) => {
+  'restore-point-after-files': (profile) => {
     archived(profile);
     faults(profile, { kill: 1 }, 1_000);
   },

@@ -323,10 +323,10 @@ describe('LogFile', () => {
   });
 
   it.each([
-    ['refuse-below-promise', append(1, 5, entries(5, 4, 4)), [promise(1, 7)]],
+    ['reject-below-promise', append(1, 5, entries(5, 4, 4)), [promise(1, 7)]],
     ['append-needs-synced-epoch', append(1, 6, entries(6, 4, 4)), []],
     ['contiguous-prefix', append(1, 5, entries(5, 6, 6)), []],
-    ['no-cut-within-synced-epoch', sync(1, 5, 1), []],
+    ['no-truncation-in-synced-epoch', sync(1, 5, 1), []],
     ['delete-at-promise', { type: 'delete', partition: 1, recordEpoch: 4 }, []],
   ] as [Parameters<typeof breakRule>[0], LogCommand, LogCommand[]][])(
     'accepts an otherwise rejected command when the safety rule %s is disabled',

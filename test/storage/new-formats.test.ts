@@ -105,8 +105,8 @@ describe('entry in a new data format', () => {
     await (await open(folder)).close();
   });
 
-  it('is treated as corruption by the previous release when `guard-before-new-entry` is disabled', async () => {
-    breakRule('guard-before-new-entry');
+  it('is treated as corruption by the previous release when `format-guard-before-entry` is disabled', async () => {
+    breakRule('format-guard-before-entry');
     log.startRun();
     log.commit([append(1, 5, [ofNextFormat(2)])]);
     closeBoth();

@@ -36,8 +36,8 @@ describe('data directory of another worker', () => {
     await store.close();
   });
 
-  it('is taken over when `store-names-worker` is disabled', async () => {
-    breakRule('store-names-worker');
+  it('is taken over when `store-matches-worker` is disabled', async () => {
+    breakRule('store-matches-worker');
     const store = await open(folder, runOf('worker-1'));
     expect(store.recovered.bootCount).toBe(2);
     await store.close();

@@ -223,7 +223,7 @@ export function withAcceptedLoss(
 
 /** Returns whether `code` is the confirmation token of exactly this loss. */
 export function isAcceptedBy(loss: AcceptableLoss, code: string): boolean {
-  return code === loss.code || !holds('loss-needs-code');
+  return code === loss.code || !holds('data-loss-needs-token');
 }
 
 /** Returns the event to log when a loss has been confirmed. */

@@ -72,7 +72,7 @@ export class DesiredPlacement {
 
 /** Returns false for a worker that cannot read the ring's data format, and true until it has reported. */
 function canRead({ formatVersion }: RingRecord, facts: WorkerFacts): boolean {
-  if (!holds('partitions-go-to-able-workers')) return true;
+  if (!holds('placement-needs-format-support')) return true;
   return facts.runId === '' || readsFormat(facts, formatVersion);
 }
 

@@ -67,12 +67,12 @@ function whyAway(view: PlanView, partition: number, record: PartitionRecord): st
   if (facts.leaving) return `${id} is stopping`;
   if (facts.expected === null) return `${id} is not wanted any more`;
   if (facts.expected.wish === 'restart') return `${id} is to restart`;
-  if (facts.expected.wish === 'remove' && holds('chosen-stays-voter')) return `${id} is to be removed`;
+  if (facts.expected.wish === 'remove' && holds('leader-stays-voter')) return `${id} is to be removed`;
   if (isFullAlone(view, record)) return `the disk of ${id} takes no writes`;
   if (isCorrupt(view, partition, id)) return `its table at ${id} is damaged`;
   const desired = view.desired?.[partition]?.voters;
   const isLastSurplus =
-    holds('chosen-stays-voter') &&
+    holds('leader-stays-voter') &&
     !view.unsettled &&
     desired !== undefined &&
     !desired.includes(id) &&

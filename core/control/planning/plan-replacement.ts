@@ -128,7 +128,7 @@ export function planRescue(view: PlanView, partition: number, record: PartitionR
 
 /** Returns a voter that is not in the desired placement. It is never the primary, which hands over first. */
 function leavingVoter(view: PlanView, record: PartitionRecord, desired: readonly string[]): Identity | null {
-  const mayLeave = (voter: Identity) => voter.id !== record.primary.id || !holds('chosen-stays-voter');
+  const mayLeave = (voter: Identity) => voter.id !== record.primary.id || !holds('leader-stays-voter');
   const surplus = record.voters.filter((voter) => !desired.includes(voter.id) && mayLeave(voter));
   const absent = surplus.find((voter) => !isPresent(view.workers.get(voter.id), voter));
   return absent ?? surplus[0] ?? null;
@@ -240,7 +240,7 @@ export function mayStart(view: PlanView, task: Task): boolean {
   if (record === undefined || replacement === null) return true;
   const { leaving, joining } = replacement;
   const leaves = leaving !== null && sameIdentity(leaving, record.primary);
-  if (leaves && holds('chosen-stays-voter')) return false;
+  if (leaves && holds('leader-stays-voter')) return false;
   if (joining === null) return leaving !== null;
   return leaving !== null || mayGrow(view, record);
 }

@@ -90,7 +90,7 @@ function deletion(
     const own = record.voters.find((voter) => voter.id === id) ?? { id, storeId };
     return servingReport(view, partition) !== null && isWholeWithout(view, partition, record, own);
   });
-  const mayGo = (store?.report.hasDiskPressure === true && isSpare) || !holds('put-aside-until-whole');
+  const mayGo = (store?.report.hasDiskPressure === true && isSpare) || !holds('quarantine-retained');
   return mayGo ? { type: 'deletePutAside', storeId, runId, number: oldest.number } : null;
 }
 
@@ -105,7 +105,7 @@ function isWholeWithout(
   without: Identity,
 ): boolean {
   const { epoch, voters } = record;
-  if (!holds('give-up-needs-quorum')) return true;
+  if (!holds('discard-needs-quorum')) return true;
   // After a confirmed loss, any remaining store may have the most data.
   if (isLossAccepted(record)) return false;
   const synced = voters.filter((voter) => {

@@ -47,7 +47,7 @@ export type Choice =
 export function chooseLeader(facts: ChoiceFacts): Choice {
   const { record, leftOut } = facts;
   const counted = countedAnswers(facts);
-  const quorum = holds('fence-before-choice') ? neededAnswers(record) : 1;
+  const quorum = holds('fence-before-selection') ? neededAnswers(record) : 1;
   if (counted.length < quorum) {
     const lostData = facts.answers.some((answer) => hasLostData(answer, facts));
     return { type: 'noQuorum', present: counted.length, needed: quorum, absences: absences(facts), lostData };
@@ -57,7 +57,7 @@ export function chooseLeader(facts: ChoiceFacts): Choice {
   const chosen = greatest(candidates, facts);
   const named = facts.answers.filter((answer) => isNamed(answer, record));
   const commitSeq = Math.max(...named.map((answer) => answer.commitSeq));
-  if (chosen.lastSeq < commitSeq && !isLossAccepted(record) && holds('commit-known-by-choice')) {
+  if (chosen.lastSeq < commitSeq && !isLossAccepted(record) && holds('leader-has-known-commits')) {
     return { type: 'lostCommitted', lastSeq: chosen.lastSeq, commitSeq };
   }
   return { type: 'chosen', answer: chosen };
@@ -111,7 +111,7 @@ function lossIn(answer: FenceAnswer, { answers, record }: ChoiceFacts): string {
   if (isLossAccepted(record)) return '';
   const named = answers.filter((other) => isNamed(other, record));
   if (isOlderImage(answer, named)) return 'its disk is an older image';
-  if (holds('memory-of-acks') && lostAcks(answer, named)) return 'its disk lost what it had acknowledged';
+  if (holds('lost-acks-detected') && lostAcks(answer, named)) return 'its disk lost what it had acknowledged';
   return '';
 }
 
@@ -123,7 +123,7 @@ function isNamed(answer: FenceAnswer, record: PartitionRecord): boolean {
 
 /** Detects a stale disk: a peer knows a later boot of this store, or a different boot with the same count. */
 function isOlderImage(answer: FenceAnswer, others: readonly FenceAnswer[]): boolean {
-  if (!holds('boot-count-remembered')) return false;
+  if (!holds('boot-count-not-reused')) return false;
   return others.some((other) =>
     other.peerRuns.some(
       (run) =>
@@ -156,7 +156,7 @@ function lostAcks(answer: FenceAnswer, others: readonly FenceAnswer[]): boolean 
 function greatest(answers: readonly FenceAnswer[], facts: ChoiceFacts): FenceAnswer {
   const ranked = [...answers].sort(
     (a, b) =>
-      (holds('choose-greatest-synced') ? b.syncedEpoch - a.syncedEpoch : 0) ||
+      (holds('select-greatest-synced') ? b.syncedEpoch - a.syncedEpoch : 0) ||
       b.lastSeq - a.lastSeq ||
       rank(a, facts) - rank(b, facts),
   );

@@ -84,7 +84,7 @@ export function nextVoters(item: Item, chosen: Identity): Identity[] {
   const { leaving, joining } = task.replacement;
   const voters = plain.filter((voter) => leaving === null || !sameIdentity(voter, leaving));
   if (joining !== null && !voters.some((voter) => voter.id === joining.id)) voters.push(joining);
-  return hasIdentity(voters, chosen) || !holds('chosen-stays-voter') ? voters : plain;
+  return hasIdentity(voters, chosen) || !holds('leader-stays-voter') ? voters : plain;
 }
 
 /** Records the leader's sync progress, and returns whether it has advanced. */
@@ -108,7 +108,7 @@ export function isSynced(item: Item): boolean {
   const { base, chosen, synced, voters } = item;
   if (chosen === null) return false;
   const leads = synced.some((identity) => sameIdentity(identity, chosen));
-  if (!leads && holds('chosen-stays-voter')) return false;
+  if (!leads && holds('leader-stays-voter')) return false;
   const newcomers = voters.filter((voter) => !hasIdentity(base.voters, voter));
   if (!newcomers.every((newcomer) => hasIdentity(synced, newcomer))) return false;
   return synced.length >= commitQuorum(voters.length);

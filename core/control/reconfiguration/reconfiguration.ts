@@ -208,7 +208,7 @@ export class Reconfiguration {
       const missing = item.base.voters.filter((voter) => !item.answered.has(voter.id));
       const late = this.isLate(item, now);
       const complete = missing.every((voter) => !this.dependencies.present(voter));
-      const hasty = !holds('fence-before-choice') && answers.length > 0;
+      const hasty = !holds('fence-before-selection') && answers.length > 0;
       if (late || hasty || (complete && item.quorumAt !== null) || missing.length === 0) {
         this.choose(item, facts, now);
       }
@@ -370,9 +370,9 @@ export class Reconfiguration {
     this.dependencies.taskEnded({ task, done: false, achieved: false, ...ending }, now);
   }
 
-  /** Mutation testing only (`one-epoch-one-choice` disabled): reuses the epoch to choose another leader. */
+  /** Mutation testing only (`one-leader-per-epoch` disabled): reuses the epoch to choose another leader. */
   private choosesAgain(item: Item, now: number): boolean {
-    if (holds('one-epoch-one-choice') || item.state !== 'syncing' || item.chosen === null) return false;
+    if (holds('one-leader-per-epoch') || item.state !== 'syncing' || item.chosen === null) return false;
     const leftOut = new Set([...item.task.leftOut, item.chosen.id]);
     if (leftOut.size > 1) return false;
     item.task = { ...item.task, leftOut };

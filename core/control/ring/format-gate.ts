@@ -24,7 +24,7 @@ export function commonFormat(workers: readonly WorkerFacts[]): number {
 
 /** Returns whether every member and every expected worker is up and reads the latest format. */
 export function allReadNewestFormat(record: Pick<RingRecord, 'members'>, workers: WorkerDirectory): boolean {
-  if (!holds('gate-needs-every-worker')) return true;
+  if (!holds('format-gate-needs-all-workers')) return true;
   const expected = workers.all().filter((facts) => facts.expected !== null);
   const ids = new Set([...Object.keys(record.members), ...expected.map(({ id }) => id)]);
   return [...ids].every((id) => {

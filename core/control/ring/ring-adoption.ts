@@ -135,7 +135,7 @@ function doubtfulPartitions(
     const { epoch, voters } = record;
     const calm = holders.filter(({ replicas, isDoubted }) => {
       const promised = replicas.get(partition)?.promisedEpoch ?? 0;
-      return !isDoubted && (promised <= epoch || !holds('adopted-without-higher-promise'));
+      return !isDoubted && (promised <= epoch || !holds('ring-recovery-checks-promises'));
     });
     if (epoch === 0) return false;
     const agreeing = voters.filter((voter) => hasIdentity(calm, voter));
@@ -183,6 +183,6 @@ function isNobodySyncedAbove(
   if (remembering.length < workers.size - 1) return false;
   return holders.every(({ replicas }) => {
     const synced = replicas.get(partition)?.syncedEpoch ?? 0;
-    return synced <= epoch || !holds('adopted-without-later-sync');
+    return synced <= epoch || !holds('ring-recovery-checks-synced-epochs');
   });
 }

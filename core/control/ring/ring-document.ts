@@ -343,7 +343,7 @@ export class RingDocument {
     const swap = this.swapping;
     if (swap === null) return;
     this.swapping = null;
-    const careless = outcome === 'unknown' && !holds('allocation-must-answer');
+    const careless = outcome === 'unknown' && !holds('epoch-allocation-confirmed');
     const assumed = careless ? swap.changes.filter((change) => change.allocates === true) : [];
     for (const change of assumed) change.done('swapped', swap.record, now);
     this.failed = { changes: swap.changes.filter((change) => !assumed.includes(change)), outcome };

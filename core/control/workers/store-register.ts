@@ -221,7 +221,7 @@ export class StoreRegister {
 
   /** Returns whether a deployment ID belongs to this cluster. Accepts any if the ring metadata was lost. */
   private isOurs(home: string): boolean {
-    if (!this.knowsHomes || !holds('vote-needs-known-home')) return true;
+    if (!this.knowsHomes || !holds('vote-needs-known-deployment')) return true;
     return home === '' || home === this.home || this.homes.includes(home);
   }
 

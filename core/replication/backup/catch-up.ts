@@ -87,7 +87,7 @@ export class CatchUp {
   promised(replica: Replica): void {
     const { receiver } = replica;
     if (receiver === null || receiver.reported) return;
-    if (receiver.epoch < replica.promisedEpoch && holds('refuse-below-promise')) return;
+    if (receiver.epoch < replica.promisedEpoch && holds('reject-below-promise')) return;
     if (replica.durablePromise < receiver.epoch && holds('promise-first')) return;
     this.sendReport(replica, receiver);
   }
@@ -132,12 +132,12 @@ export class CatchUp {
     const receiver = replica?.receiver ?? null;
     if (replica === undefined || receiver === null || replica.stalled || replica.deleting) return null;
     if (receiver.epoch !== message.epoch || receiver.leader !== from || !receiver.reported) return null;
-    if (message.epoch < replica.promisedEpoch && holds('refuse-below-promise')) return null;
+    if (message.epoch < replica.promisedEpoch && holds('reject-below-promise')) return null;
     return { replica, receiver };
   }
 
   sync(from: WorkerId, message: PeerMessageOf<'sync'>): void {
-    const again = holds('no-cut-within-synced-epoch') ? null : this.receiverWithin(from, message);
+    const again = holds('no-truncation-in-synced-epoch') ? null : this.receiverWithin(from, message);
     const found = this.receiverFor(from, message) ?? again;
     if (found === null) return;
     const { replica, receiver } = found;
@@ -193,7 +193,7 @@ export class CatchUp {
     const { cutTo, epoch, leader } = receiver;
     replica.receiver = null;
     const within = replica.log.syncedEpoch === epoch;
-    const mayCut = !within || !holds('no-cut-within-synced-epoch');
+    const mayCut = !within || !holds('no-truncation-in-synced-epoch');
     if (copy === null && (!mayCut || cutTo > replica.log.lastSeq || cutTo < replica.log.durable.baseSeq))
       return;
     const keptThrough = copy === null ? cutTo : cutTo + receiver.gathered.length;
@@ -339,7 +339,7 @@ export class CatchUp {
         if (outcome !== 'staged') return this.abandon(replica, `copy ${outcome}`);
         this.context.measured.copyBytesReceived += rows.length;
         copy.nextChunk += 1;
-        const complete = last || !holds('copy-before-log');
+        const complete = last || !holds('snapshot-before-log');
         if (complete) {
           copy.staged = true;
           this.sendReport(replica, receiver);

@@ -33,7 +33,7 @@ export class LogReceiver {
       return this.context.logEvent('second leader in one epoch', { epoch });
     const mayNot = replica.deleting || replica.stalled || !this.context.standing.mayVote(message.partition);
     if (mayNot) return this.refuse(from, message, replica, 'busy');
-    if (epoch < replica.promisedEpoch && holds('refuse-below-promise')) {
+    if (epoch < replica.promisedEpoch && holds('reject-below-promise')) {
       return this.refuse(from, message, replica, 'promised');
     }
     if (epoch > replica.promisedEpoch) {
@@ -180,7 +180,7 @@ export class LogReceiver {
     durableSeq: number,
   ): void {
     const { limits, now } = this.context;
-    const keepsPromise = holds('fence-after-pending-appends') && holds('refuse-below-promise');
+    const keepsPromise = holds('fence-after-pending-appends') && holds('reject-below-promise');
     if (replica.promisedEpoch > message.epoch && keepsPromise) return;
     const leaseMs = message.wantsLease ? limits.readLeaseDurationMs : 0;
     if (leaseMs > 0) grant(replica.grants, message.epoch, now + leaseMs);
@@ -199,7 +199,7 @@ export class LogReceiver {
     const replica = this.context.replicas.get(message.partition);
     if (replica === undefined) return;
     const { grants } = replica;
-    if (holds('lease-release-names-epoch')) {
+    if (holds('lease-release-matches-epoch')) {
       if (grants.epoch === message.epoch) grants.until = -Infinity;
     } else {
       grants.until = -Infinity;

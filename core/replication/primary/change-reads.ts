@@ -84,7 +84,7 @@ export class ChangeReads {
     if (replica.deleting || log.syncedEpoch === 0)
       return answer(notApplied('moved', 'this worker has no replica of the partition'));
     const { baseSeq } = log.durable;
-    const lastSeq = holds('past-committed-only') ? log.durableCommitSeq : log.durable.lastSeq;
+    const lastSeq = holds('history-committed-only') ? log.durableCommitSeq : log.durable.lastSeq;
     const first = Math.max(fromSeq, baseSeq + 1);
     const last = Math.min(throughSeq, lastSeq);
     const found = (entries: Entry[]) => answer({ type: 'found', entries, baseSeq, lastSeq });
@@ -136,5 +136,5 @@ function positionAt({ log }: Replica, seq: number): Version {
  */
 export function reachesBackTo(log: KnownEpochs, { epoch, seq }: Version): boolean {
   if (seq < log.durable.baseSeq || seq > log.lastSeq) return false;
-  return seq === 0 || !holds('positions-name-epochs') || epochAt(log.epochStarts, seq) === epoch;
+  return seq === 0 || !holds('position-matches-epoch') || epochAt(log.epochStarts, seq) === epoch;
 }

@@ -36,7 +36,7 @@ export class ClockComparison {
       this.countedGapMs = gap;
       return;
     }
-    if (holds('clocks-compared')) dropLeases(this.context);
+    if (holds('clock-jump-drops-leases')) dropLeases(this.context);
     if (Math.abs(gap - this.countedGapMs) <= readLeaseDurationMs / 4) return;
     this.countedGapMs = gap;
     this.context.measured.clockJumps += 1;
@@ -46,7 +46,7 @@ export class ClockComparison {
   heard(clock: PeerClock, sentAt: number): void {
     const { now, limits } = this.context;
     const behindMs = clock.heard(sentAt, now);
-    if (behindMs <= limits.readLeaseMarginMs / 2 || !holds('peer-clocks-heard')) return;
+    if (behindMs <= limits.readLeaseMarginMs / 2 || !holds('clock-lag-drops-leases')) return;
     dropLeases(this.context);
     this.context.logSeldom('leases dropped: this machine may have stood still', {
       forMs: Math.round(behindMs),

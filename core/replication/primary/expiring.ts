@@ -94,7 +94,7 @@ export function endIfDue(
 ): Change[] {
   const deadline = hidden === null ? null : parseDeadline(hidden.value);
   // The index entry may be left over from an earlier expiry time.
-  const wasRenewed = deadline?.at !== at && holds('more-time-is-heard');
+  const wasRenewed = deadline?.at !== at && holds('expiry-rechecks-ttl');
   if (deadline === null || wasRenewed) return [remove(dueKey(at, key))];
   if (at > moment.logTime) return [];
   const ends = isSameVersion(current?.version, deadline.version);

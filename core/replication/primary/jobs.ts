@@ -90,7 +90,7 @@ export function claim(
   const target = { job, current, state, moment };
   const attempts = attemptsOf(target) + 1;
   const delivery = { queueBytes: queue.length, policy: decodeRetryPolicy(value) };
-  const isRewritten = holds('claims-are-versions');
+  const isRewritten = holds('claim-changes-version');
   const version = isRewritten ? moment.version : current.version;
   const held = hold({ ...target, moment: { ...moment, version } }, by, { attempts, delivery });
   return {
@@ -126,7 +126,7 @@ export function release(
 ): JobChanges {
   const stored = state.of(claimKey(job));
   const held = stored === null ? null : parseJobRecord(stored.value);
-  const wasRenewed = at !== 0 && held?.at !== at && holds('more-time-is-heard');
+  const wasRenewed = at !== 0 && held?.at !== at && holds('expiry-rechecks-ttl');
   if (held === null || wasRenewed) return { changes: at === 0 ? [] : [remove(dueKey(at, claimName(job)))] };
   if (at > moment.logTime) return { changes: [] };
   const current = state.of(job);

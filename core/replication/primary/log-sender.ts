@@ -75,7 +75,7 @@ export class LogSender {
           if (replica.leader === leader) this.writes.advanceCommit(replica, leader);
         },
         failed: () => {
-          if (holds('lost-place-is-lasting'))
+          if (holds('failed-append-ends-leadership'))
             replica.lostPlaceEpoch = Math.max(replica.lostPlaceEpoch, epoch);
           this.losePlace(replica, 'its own append failed');
         },
@@ -206,7 +206,7 @@ export class LogSender {
   }
 
   private takeLease(progress: Progress, message: PeerMessageOf<'ack'>): void {
-    if (message.sentAt <= this.context.leasesFrom && holds('clocks-compared')) return;
+    if (message.sentAt <= this.context.leasesFrom && holds('clock-jump-drops-leases')) return;
     const from = holds('grant-echoes-send-time') ? message.sentAt : this.context.now;
     progress.leaseUntil = Math.max(
       progress.leaseUntil,
@@ -252,7 +252,7 @@ export class LogSender {
    * store ID is unchanged.
    */
   private distrust(replica: Replica, leader: Leader, progress: Progress): void {
-    if (!holds('memory-of-acks')) return;
+    if (!holds('lost-acks-detected')) return;
     this.copies.end(progress);
     progress.state = 'distrusted';
     progress.synced = false;

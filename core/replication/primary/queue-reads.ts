@@ -115,7 +115,7 @@ function freeIn(
     else known.set(job, isClaim ? parseDeadline(value).version : version);
   }
   const isFree = (job: string, version: Version | null) =>
-    version === null || !isSameVersion(held.get(job), version) || !holds('one-holder-for-a-job');
+    version === null || !isSameVersion(held.get(job), version) || !holds('one-claim-per-job');
   return [...versions]
     .filter(([job, version]) => isInPart(job) && isFree(job, version))
     .map(([job]) => job)

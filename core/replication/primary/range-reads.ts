@@ -30,7 +30,9 @@ export class RangeReads {
   read(replica: Replica, read: RangeRead, table: TableRange, done: RangeDone): void {
     const { leader } = replica;
     assert(leader !== null && isServing(replica), 'linearizable reads reach a serving primary');
-    const recent = holds('list-joins-memory') ? unappliedIn(replica, leader, read, table) : nothingRecent;
+    const recent = holds('list-includes-unapplied')
+      ? unappliedIn(replica, leader, read, table)
+      : nothingRecent;
     const part = mergeRange(table, recent, read);
     this.reads.answer(replica, leader, {
       needSeq: 0,

@@ -32,7 +32,7 @@ export function isServing(replica: Replica): boolean {
 /** Returns whether the primary may serve a read now without a quorum round. */
 export function hasLease(context: Context, replica: Replica, leader: Leader): boolean {
   if (!holds('lease-for-reads')) return true;
-  if (context.reads === 'quorum' && holds('confirmed-where-asked')) return leader.voters.length === 1;
+  if (context.reads === 'quorum' && holds('quorum-reads-ignore-leases')) return leader.voters.length === 1;
   if (replica.releasedEpoch >= leader.epoch && holds('no-lease-after-release')) {
     return leader.voters.length === 1;
   }

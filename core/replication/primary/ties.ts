@@ -44,7 +44,7 @@ export function ownersIn(outcome: WriteOutcome): readonly Owner[] | null {
 
 /** Returns whether a key has dependents, given its dependents marker. */
 export function isOwner(mark: Row | null): boolean {
-  return mark !== null && holds('tied-keys-go-first');
+  return mark !== null && holds('dependents-deleted-first');
 }
 
 /** Returns the expiry record of the key's current version, or null if it has none. */

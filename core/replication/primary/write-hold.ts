@@ -79,7 +79,7 @@ export class WriteHold {
     this.told = null;
     const isHeld = context.heldWrites !== null;
     this.release();
-    if (isHeld || !holds('mark-needs-hold')) return this.vouch(told);
+    if (isHeld || !holds('cut-needs-write-pause')) return this.vouch(told);
     this.answer(told, { step: 'vouched', refused: holdExpired, positions: [] });
   }
 
@@ -97,8 +97,8 @@ export class WriteHold {
       }
       const { readAt } = leader;
       this.reads.answer(replica, leader, {
-        needSeq: holds('mark-needs-commit') ? position.seq : 0,
-        round: holds('mark-needs-lease') ? confirmingRound(leader) : -Infinity,
+        needSeq: holds('cut-needs-commit') ? position.seq : 0,
+        round: holds('cut-needs-lease') ? confirmingRound(leader) : -Infinity,
         giveUpAt: this.context.now + markVouchMs,
         answer: () => settle(''),
         refuse: settle,

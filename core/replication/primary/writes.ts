@@ -238,7 +238,7 @@ export class Writes {
     done: WriteDone,
     refused: WriteOutcome | null = null,
   ): void {
-    if (!holds('no-entry-is-a-read')) return this.context.answer(() => done(outcome));
+    if (!holds('no-op-write-is-a-read')) return this.context.answer(() => done(outcome));
     this.reads.answer(replica, leader, {
       needSeq,
       round: confirmingRound(leader),
@@ -254,7 +254,7 @@ export class Writes {
    */
   advanceCommit(replica: Replica, leader: Leader): void {
     if (!leader.active || replica.stalled) return;
-    const own = holds('commit-after-durable-here') ? replica.log.durable.lastSeq : replica.log.lastSeq;
+    const own = holds('commit-after-local-durable') ? replica.log.durable.lastSeq : replica.log.lastSeq;
     const seq = quorumSeq(leader, own);
     if (seq > replica.log.commitSeq) {
       assert(seq <= replica.log.lastSeq, 'nothing beyond the log is committed');

@@ -37,7 +37,7 @@ export class Fencing {
   fence(controller: string, request: ControlRequestOf<'fence'>): void {
     const { context } = this;
     const known = context.ring?.version ?? 0;
-    if (request.ringVersion < known && holds('stale-fence-refused')) {
+    if (request.ringVersion < known && holds('stale-fence-rejected')) {
       return this.reply(controller, request.requestId, request.epoch, [], 'knows a newer ring');
     }
     // On rejection, the controller reloads the ring and sends the version that justifies the epoch.
@@ -66,7 +66,7 @@ export class Fencing {
 
   private promise(fence: Fence, replica: Replica): void {
     const waiting = { replica, durable: replica.durablePromise >= fence.epoch };
-    if (!holds('fence-after-pending-appends') || !holds('fence-before-choice')) waiting.durable = true;
+    if (!holds('fence-after-pending-appends') || !holds('fence-before-selection')) waiting.durable = true;
     fence.waiting.push(waiting);
     if (replica.promisedEpoch < fence.epoch) this.logReceiver.promise(replica, fence.epoch);
   }
@@ -83,7 +83,7 @@ export class Fencing {
         const { replica } = waiting;
         waiting.durable ||= replica.durablePromise >= fence.epoch;
         const grantsRun = holds('fence-waits-for-grants') && grantsEnd(replica.grants) > now;
-        const quiet = holds('quiet-after-restart') && quietUntil > now;
+        const quiet = holds('fence-waits-after-restart') && quietUntil > now;
         const maySpeak = this.context.standing.mayVote(replica.partition);
         if (!waiting.durable || grantsRun || quiet || !maySpeak) return true;
         fence.answered.push(fencedItem(replica));
@@ -125,7 +125,7 @@ export class Fencing {
  * to lose.
  */
 export function isSilenced({ ring }: Context, { lostLog, partition }: Replica): boolean {
-  return lostLog && ring?.partitions[partition]?.epoch !== 0 && holds('emptied-is-silent');
+  return lostLog && ring?.partitions[partition]?.epoch !== 0 && holds('discarded-log-has-no-vote');
 }
 
 function fencedItem(replica: Replica): FencedItem {

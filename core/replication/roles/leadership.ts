@@ -60,7 +60,7 @@ export class Leadership {
     if (isSilenced(this.context, replica)) return 'lost what its log held';
     if (replica.promisedEpoch > request.epoch) return 'promised a higher epoch';
     if (replica.lostPlaceEpoch >= request.epoch) return 'lost its place';
-    if (!holds('lead-names-choice')) return '';
+    if (!holds('lead-matches-selection')) return '';
     if (request.storeId !== this.context.self.storeId) return 'another store';
     if (replica.durablePromise !== request.epoch) return 'did not promise this epoch';
     const same = durable.syncedEpoch === item.syncedEpoch && durable.lastSeq === item.lastSeq;
@@ -182,7 +182,7 @@ export class Leadership {
   isNamed(replica: Replica, record: PartitionRecord): boolean {
     const { self } = this.context;
     if (record.primary.id !== self.id || record.primary.storeId !== self.storeId) return false;
-    const sameRun = record.primary.bootCount === self.bootCount || !holds('restart-loses-place');
+    const sameRun = record.primary.bootCount === self.bootCount || !holds('restart-ends-leadership');
     if (!sameRun && holds('boot-count-in-record')) return false;
     if (replica.log.durable.syncedEpoch !== record.epoch || replica.lostPlaceEpoch >= record.epoch)
       return false;

@@ -85,7 +85,7 @@ export class RingChange {
     const { leader } = replica;
     const named = this.leadership.isNamed(replica, record);
     if (leader === null) {
-      const mayResume = !holds('restart-loses-place') || !holds('lost-place-is-lasting');
+      const mayResume = !holds('restart-ends-leadership') || !holds('failed-append-ends-leadership');
       if (named && mayResume) this.leadership.resume(replica, record);
     } else if (leader.epoch < record.epoch) {
       this.leadership.stepDown(replica, 'the ring names a newer configuration');
@@ -94,7 +94,7 @@ export class RingChange {
       else if (differs(leader, record)) this.leadership.configure(replica, leader, record);
     }
     // An aborted learner may have left staged snapshot rows, which can be deleted without a command.
-    if (holdsNothing(replica) ? replica.stagedRows : !holds('delete-by-order'))
+    if (holdsNothing(replica) ? replica.stagedRows : !holds('delete-needs-command'))
       this.deleteIfLeftOut(replica, record);
   }
 

@@ -52,11 +52,11 @@ export class StoreStanding {
 
   /** True if a controller has verified the local store and it is not distrusted. */
   get isConfirmed(): boolean {
-    return (this.isVouched && this.doubt === '') || !holds('no-vote-until-compared');
+    return (this.isVouched && this.doubt === '') || !holds('no-vote-until-verified');
   }
 
   mayVote(partition: number): boolean {
-    if (!holds('no-vote-until-compared')) return true;
+    if (!holds('no-vote-until-verified')) return true;
     if (this.doubt !== '') return false;
     return this.isVouched || this.isComparedByVoters(partition);
   }
@@ -131,7 +131,7 @@ export class StoreStanding {
    * that boot.
    */
   remembered(peer: WorkerId, run: Omit<PeerRun, 'id'>): void {
-    if (run.storeId !== this.context.self.storeId || !holds('boot-count-remembered')) return;
+    if (run.storeId !== this.context.self.storeId || !holds('boot-count-not-reused')) return;
     if (!isRunOf(run, this.runs)) this.distrust(`${peer} remembers a newer run of it`);
   }
 
@@ -161,7 +161,7 @@ export class StoreStanding {
   wouldLose(replica: Replica, keptThrough: number): boolean {
     const known = this.isOfBefore(replica) ? replica.log.durable.lastSeq : replica.log.durableCommitSeq;
     const committed = Math.max(replica.log.applyingSeq, replica.leftSeq, known);
-    if (keptThrough >= committed || !holds('committed-never-cut')) return false;
+    if (keptThrough >= committed || !holds('committed-never-truncated')) return false;
     this.mayBeOnlyCopy = true;
     const { partition } = replica;
     this.retire(`it holds entries of partition ${partition} that were committed and that others lost`);

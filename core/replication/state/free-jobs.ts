@@ -49,7 +49,7 @@ export class FreeJobs {
    */
   wrote(key: string, isDelete: boolean): void {
     const isClaim = key.startsWith(claimMark);
-    if (isClaim && (isDelete || !holds('one-holder-for-a-job'))) return;
+    if (isClaim && (isDelete || !holds('one-claim-per-job'))) return;
     const job = isClaim ? key.slice(claimMark.length) : key;
     if (!isJobOf(this.queue, job) || (this.unread !== null && job >= this.unread)) return;
     const at = this.placeOf(job);

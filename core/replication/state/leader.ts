@@ -317,7 +317,7 @@ function forgetChange(
 ): void {
   const newest = leader.unapplied.get(key);
   if (newest === undefined || settled.has(key)) return;
-  if (holds('known-rows-follow-table')) know(known, leader.generation, key, entry);
+  if (holds('row-cache-follows-table')) know(known, leader.generation, key, entry);
   if (newest.seq <= appliedSeq) {
     leader.unapplied.delete(key);
     return;

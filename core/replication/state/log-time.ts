@@ -32,12 +32,12 @@ const ticksAwake = 10;
 export function countAwake(context: Context, now: number): void {
   const passedMs = now - context.now;
   const awakeMs = Math.min(passedMs, ticksAwake * context.limits.tickIntervalMs);
-  context.awakeMs += holds('awake-time-only') ? awakeMs : passedMs;
+  context.awakeMs += holds('log-time-excludes-pauses') ? awakeMs : passedMs;
 }
 
 /** Resets the log time from the latest entry. Call this after receiving or recovering entries. */
 export function gotNewest({ awakeMs }: Context, replica: Replica, newest: Entry | undefined): void {
-  if (newest === undefined || !holds('log-time-by-monotonic-clocks')) return;
+  if (newest === undefined || !holds('log-time-is-monotonic')) return;
   replica.logTimeAtZero = entryLogTime(newest) - awakeMs;
 }
 
@@ -46,7 +46,7 @@ export function gotNewest({ awakeMs }: Context, replica: Replica, newest: Entry 
  * ignored.
  */
 export function learnedLogTime({ awakeMs }: Context, replica: Replica, logTime: number): void {
-  if (logTime > 0 && holds('log-time-by-monotonic-clocks')) replica.logTimeAtZero = logTime - awakeMs;
+  if (logTime > 0 && holds('log-time-is-monotonic')) replica.logTimeAtZero = logTime - awakeMs;
 }
 
 /**
@@ -62,7 +62,7 @@ export function beginLogTime({ awakeMs, wall }: Context, replica: Replica): void
  */
 export function nextLogTime({ awakeMs, wall }: Context, { logTimeAtZero }: Replica): number {
   const logTime = Math.round(logTimeAtZero + awakeMs);
-  return holds('log-time-by-monotonic-clocks') ? logTime : Math.max(logTime, wall);
+  return holds('log-time-is-monotonic') ? logTime : Math.max(logTime, wall);
 }
 
 /**
@@ -72,5 +72,5 @@ export function nextLogTime({ awakeMs, wall }: Context, { logTimeAtZero }: Repli
 export function rememberedMs(keys: number, limits: RememberedLimits): number {
   const { idempotencyTtlMs, idempotencyMinTtlMs, maxIdempotencyKeysPerPartition } = limits;
   if (keys <= maxIdempotencyKeysPerPartition) return idempotencyTtlMs;
-  return holds('young-keys-stay') ? Math.min(idempotencyMinTtlMs, idempotencyTtlMs) : -1;
+  return holds('idempotency-min-ttl-enforced') ? Math.min(idempotencyMinTtlMs, idempotencyTtlMs) : -1;
 }

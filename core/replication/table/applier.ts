@@ -299,7 +299,7 @@ export class Applier {
       const seq = Math.min(replica.log.commitSeq, replica.log.durable.lastSeq);
       if (seq === replica.notedSeq) continue;
       replica.notedSeq = seq;
-      commits.push({ partition, seq, acks: holds('memory-of-acks') ? acksOf(replica) : [] });
+      commits.push({ partition, seq, acks: holds('lost-acks-detected') ? acksOf(replica) : [] });
     }
     if (commits.length > 0) this.context.submit({ type: 'note', commits });
   }

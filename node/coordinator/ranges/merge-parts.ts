@@ -25,7 +25,7 @@ export function mergeParts(parts: readonly ListedPart[], limit: number, isRevers
 
 /** Returns the earliest position, in read order, at which a part was truncated, or null if none was. */
 function boundaryOf(parts: readonly ListedPart[], isReverse: boolean): Uint8Array | null {
-  const takesSmallest = isReverse !== holds('cut-partitions-bound-the-page');
+  const takesSmallest = isReverse !== holds('partial-results-bound-page');
   let found: { place: Uint8Array; text: string } | null = null;
   for (const { next } of parts) {
     if (next === null) continue;

@@ -26,7 +26,7 @@ export function compareWithStore(
 ): void {
   const { key } = put;
   const guarded = (condition: Put['condition']): Put => {
-    return { ...put, condition: holds('returned-only-as-compared') ? condition : unconditional };
+    return { ...put, condition: holds('key-restore-is-conditional') ? condition : unconditional };
   };
   store.read({ key, consistency: 'linearizable', atLeast: null, headOnly: false }, (found) => {
     if (found.type === 'notApplied') return done(found);

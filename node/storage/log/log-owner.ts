@@ -72,7 +72,7 @@ export class LogOwner {
 
 /** @throws ForeignStore if another worker owns the store */
 export function refuseOtherWorker(worker: string, owner: OwnerRow, folder: string): void {
-  if (!holds('store-names-worker') || owner.worker === '' || owner.worker === worker) return;
+  if (!holds('store-matches-worker') || owner.worker === '' || owner.worker === worker) return;
   throw new ForeignStore(
     `${folder} belongs to ${owner.worker}, not to ${worker}: nothing in it was changed; ` +
       'give each worker its own folder or volume back, then start it again',

@@ -79,7 +79,7 @@ export function execute(command: LogCommand, log: LogTransaction): LogResult {
 }
 
 function belowPromise(replica: LogReplica | undefined, epoch: number): boolean {
-  return replica !== undefined && epoch < replica.promisedEpoch && holds('refuse-below-promise');
+  return replica !== undefined && epoch < replica.promisedEpoch && holds('reject-below-promise');
 }
 
 /**
@@ -120,7 +120,7 @@ function sync(command: CommandOf<'sync'>, log: LogTransaction): LogResult {
   const found = log.replica(partition);
   if (belowPromise(found, epoch)) return refused(`promised ${found?.promisedEpoch ?? 0}`);
   const start = copy === null ? cutTo : copy.atSeq;
-  if (found !== undefined && epoch <= found.syncedEpoch && holds('no-cut-within-synced-epoch')) {
+  if (found !== undefined && epoch <= found.syncedEpoch && holds('no-truncation-in-synced-epoch')) {
     // A snapshot may replace the table within the same epoch, provided that the log does not become shorter.
     const cutsNothing = copy !== null && start + entries.length >= found.places.lastSeq;
     if (epoch < found.syncedEpoch || !cutsNothing) return refused(`synced in ${found.syncedEpoch}`);

@@ -291,7 +291,7 @@ export class TableFile {
     const installed = this.slots.replica(partition)?.copyNumber === stageNumber;
     if (stage?.number !== stageNumber && installed) return 'installed';
     assert(stage?.number === stageNumber, 'a stage is installed under its own number');
-    assert(stage.complete || !holds('copy-before-log'), 'a stage is installed whole');
+    assert(stage.complete || !holds('snapshot-before-log'), 'a stage is installed whole');
     this.replies.replaced(partition);
     return this.transact('installing a copy', () => this.slots.installCopy(stage), 'durable')
       ? 'installed'

@@ -191,7 +191,7 @@ export class ModelEngine implements StorageEngine {
       this.table = { storeId: this.log.storeId, partitions: new Map() };
     }
     const log = this.log;
-    const isOthers = log.worker !== '' && log.worker !== run.worker && holds('store-names-worker');
+    const isOthers = log.worker !== '' && log.worker !== run.worker && holds('store-matches-worker');
     if (isOthers) return { status: 'foreign', reason: `the store belongs to ${log.worker}` };
     if (log.storeId !== this.table.storeId) return { status: 'lostData', reason: 'two store ids' };
     for (const partition of log.partitions()) {
@@ -216,9 +216,9 @@ export class ModelEngine implements StorageEngine {
     }
     const found = partitionOfTable(this.table, partition);
     if (found.copyNumber !== copyNumber) {
-      if (found.stage?.number === copyNumber && (found.stage.complete || !holds('copy-before-log'))) {
+      if (found.stage?.number === copyNumber && (found.stage.complete || !holds('snapshot-before-log'))) {
         adoptStage(found, copyNumber);
-      } else if (holds('copy-before-log')) {
+      } else if (holds('snapshot-before-log')) {
         return `the table lacks copy ${copyNumber}`;
       } else {
         Object.assign(found, emptyPartition(), { copyNumber, appliedSeq: replica.baseSeq });

@@ -42,7 +42,7 @@ it('keeps a key written after the comparison, unless existing keys are to be rep
   expect(await restored('replace')).toMatchObject({ value: 'old', counts: { replaced: 1 } });
 });
 
-it('overwrites the concurrent write when returned-only-as-compared is disabled', async () => {
-  breakRule('returned-only-as-compared');
+it('overwrites the concurrent write when key-restore-is-conditional is disabled', async () => {
+  breakRule('key-restore-is-conditional');
   expect(await restored('keep')).toMatchObject({ value: 'old' });
 });

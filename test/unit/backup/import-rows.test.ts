@@ -77,8 +77,8 @@ describe('restored keys', () => {
     });
   });
 
-  it('are restored without a TTL after expiring when ended-stays-away is disabled', () => {
-    breakRule('ended-stays-away');
+  it('are restored without a TTL after expiring when expired-keys-not-restored is disabled', () => {
+    breakRule('expired-keys-not-restored');
     const partition = new Partition().ending('lock', { at: logTime + 5_000 });
     expect(returned(partition, '', 10_000).rows).toEqual([{ key: 'lock', value: 'x' }]);
   });

@@ -104,13 +104,13 @@ describe('the log archive', () => {
     expect(faultIn(150)).toBe('');
   });
 
-  it('has restore points with missing entries when log-tells-gaps is disabled', () => {
-    breakRule('log-tells-gaps');
+  it('has restore points with missing entries when archive-records-gaps is disabled', () => {
+    breakRule('archive-records-gaps');
     expect(faultIn(150)).toContain('is missing');
   });
 
-  it('has restore points with missing entries when log-mark-after-files is disabled', () => {
-    breakRule('log-mark-after-files');
+  it('has restore points with missing entries when restore-point-after-files is disabled', () => {
+    breakRule('restore-point-after-files');
     expect(faultIn(150)).toContain('is missing');
   });
 

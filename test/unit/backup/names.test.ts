@@ -19,7 +19,7 @@ it('gives a clone and a re-created cluster different directories from the origin
   expect(origin).toBe('default_kv/operator-1-1-a1b2c3d4');
   expect(storeFolder('default/kv', 'operator-1-1', '99887766')).not.toBe(origin);
   expect(storeFolder('default/kv', 'operator-2-7', 'a1b2c3d4e5f6')).not.toBe(origin);
-  breakRule('own-folder-for-each-life');
+  breakRule('directory-per-incarnation');
   const broken = storeFolder('default/kv', 'operator-1-1', 'a1b2c3d4e5f6');
   expect(storeFolder('default/kv', 'operator-1-1', '99887766')).toBe(broken);
 });

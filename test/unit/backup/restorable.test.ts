@@ -99,7 +99,7 @@ describe('the recovery window', () => {
     ];
     const marksAfter = () => others.map((other) => newestAfter(other, [stretch(30, 50)])?.mark?.wallMs);
     expect(marksAfter()).toEqual([undefined, undefined, undefined, undefined]);
-    breakRule('log-without-gaps');
+    breakRule('replay-without-gaps');
     expect(marksAfter()).toEqual([50, 50, undefined, undefined]);
   });
 });

@@ -206,8 +206,8 @@ it('never removes a guaranteed recovery point, and keeps storage bounded', async
   await fc.assert(promisesHold, { numRuns: 10, endOnFailure: true });
 }, 300_000);
 
-it('loses restore points when log-keeps-its-base is disabled', async () => {
-  breakRule('log-keeps-its-base');
+it('loses restore points when base-backup-retained is disabled', async () => {
+  breakRule('base-backup-retained');
   const keep = { last: 1, hourly: 0, daily: 0, weekly: 0, monthly: 0, yearly: 0 };
   const schedules = [{ name: 's', everySteps: 2, keep, suspendedAt: Infinity, deletedAt: Infinity }];
   const settings = { schedules, windowDays: 7 };

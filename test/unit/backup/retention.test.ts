@@ -62,7 +62,7 @@ describe('retention', () => {
         expect(newestGood(left(backups, keep))).toEqual(newestGood(backups));
       }),
     );
-    breakRule('newest-backup-stays');
+    breakRule('latest-backup-retained');
     expect(left([backup(1)], keepNothingMore)).toEqual([]);
   });
 
@@ -73,7 +73,7 @@ describe('retention', () => {
         expect(left(backups, keep).filter(({ outcome }) => outcome === 'good')).toEqual(left(good, keep));
       }),
     );
-    breakRule('retention-counts-good');
+    breakRule('retention-counts-successful');
     const pushedOut = left([backup(1), backup(2), backup(3, 'partial')], { ...keepNothingMore, last: 2 });
     expect(pushedOut.map(({ id }) => id)).not.toContain('day-1');
   });
@@ -122,7 +122,7 @@ describe('retention', () => {
         }),
       );
     checkAll();
-    breakRule('log-keeps-its-base');
+    breakRule('base-backup-retained');
     expect(checkAll).toThrow();
   });
 

@@ -63,13 +63,13 @@ const table: { name: string; input: ChoiceFacts; expected: string; brokenRule?: 
     name: 'selects the higher synced epoch over a longer log',
     input: facts([answer('a', 4, 20), answer('b', 5, 12)]),
     expected: 'b',
-    brokenRule: ['choose-greatest-synced', 'a'],
+    brokenRule: ['select-greatest-synced', 'a'],
   },
   {
     name: 'selects no leader without a fence quorum',
     input: facts([answer('a', 5, 10)]),
     expected: 'noQuorum',
-    brokenRule: ['fence-before-choice', 'a'],
+    brokenRule: ['fence-before-selection', 'a'],
   },
   {
     name: 'one of two voters is a fence quorum',
@@ -115,7 +115,7 @@ const table: { name: string; input: ChoiceFacts; expected: string; brokenRule?: 
       answer('c', 5, 9),
     ]),
     expected: 'c',
-    brokenRule: ['memory-of-acks', 'a'],
+    brokenRule: ['lost-acks-detected', 'a'],
   },
   {
     name: 'trusts a replica that was synced after the epoch of its acknowledgement',
@@ -140,7 +140,7 @@ const table: { name: string; input: ChoiceFacts; expected: string; brokenRule?: 
       answer('b', 5, 8, { peerRuns: [{ id: 'a', storeId: 'sa', bootCount: 4, runId: 'x' }] }),
     ]),
     expected: 'noQuorum',
-    brokenRule: ['boot-count-remembered', 'a'],
+    brokenRule: ['boot-count-not-reused', 'a'],
   },
   {
     name: 'ignores a replica with a different run ID for the recorded boot count',
@@ -162,7 +162,7 @@ const table: { name: string; input: ChoiceFacts; expected: string; brokenRule?: 
     name: 'selects no leader if the best log lacks committed entries',
     input: facts([answer('a', 5, 10), answer('b', 5, 9, { commitSeq: 11 })]),
     expected: 'lostCommitted',
-    brokenRule: ['commit-known-by-choice', 'a'],
+    brokenRule: ['leader-has-known-commits', 'a'],
   },
   {
     name: 'selects the preferred worker among equal logs',

@@ -82,8 +82,8 @@ describe('a new data format', () => {
     expect(formatOf(cluster)).toBe(current);
   });
 
-  it('makes partitions unavailable on older workers when gate-needs-every-worker is disabled', () => {
-    breakRule('gate-needs-every-worker');
+  it('makes partitions unavailable on older workers when format-gate-needs-all-workers is disabled', () => {
+    breakRule('format-gate-needs-all-workers');
     expect(() => settledCluster(small)).toThrow('8 partitions without quorum');
   });
 
@@ -97,8 +97,8 @@ describe('a new data format', () => {
     expectIntact(cluster);
   });
 
-  it('lets replicas be assigned to such a worker when partitions-go-to-able-workers is disabled', () => {
-    breakRule('partitions-go-to-able-workers');
+  it('lets replicas be assigned to such a worker when placement-needs-format-support is disabled', () => {
+    breakRule('placement-needs-format-support');
     const cluster = settledCluster({ ...small, readsFormat: next });
     cluster.worker('w3').kill();
     cluster.worker('w3').start({ readsFormat: current, wiped: true });

@@ -70,7 +70,7 @@ describe('quarantined local stores', () => {
   it('are kept while there is enough free space', () => {
     const report = storeReport({ hasDiskPressure: false });
     expect(ordersFor(undefined, report)).toEqual([]);
-    breakRule('put-aside-until-whole');
+    breakRule('quarantine-retained');
     expect(ordersFor(undefined, report)).toHaveLength(1);
   });
 
@@ -121,7 +121,7 @@ describe('an untrusted local store', () => {
     const order = { type: 'giveUp', storeId: 'sc', runId: 'run-c', reason: 'an older image' };
     expect(ordersFor(doubted, report)).toEqual([{ worker: 'c', request: order }]);
     expect(ordersFor(apart, report)).toEqual([]);
-    breakRule('give-up-needs-quorum');
+    breakRule('discard-needs-quorum');
     expect(ordersFor(apart, report)).toHaveLength(1);
   });
 

@@ -35,7 +35,7 @@ describe('the run ID', () => {
     expect(isSameHome('a', 'a')).toBe(true);
     expect(isSameHome('a', 'b')).toBe(false);
     expect([isSameHome('a', ''), isSameHome('', 'b')]).toEqual([true, true]);
-    breakRule('home-on-every-stream');
+    breakRule('peer-matches-deployment');
     expect(isSameHome('a', 'b')).toBe(true);
     mendRules();
   });

@@ -45,9 +45,9 @@ describe('a worker that receives an access policy', () => {
     expect(a.toldAccess.at(-1)).toBe(7);
   });
 
-  it('accepts an outdated policy when access-never-older is disabled', () => {
+  it('accepts an outdated policy when policy-version-monotonic is disabled', () => {
     const { adopted, fromController } = started(null);
-    breakRule('access-never-older');
+    breakRule('policy-version-monotonic');
     for (const version of [5, 4]) fromController(version);
     expect(adopted).toEqual([5, 4]);
   });

@@ -25,8 +25,8 @@ it.each([
   expect(reachesBackTo(log, position)).toBe(can);
 });
 
-it('resumes from an overwritten entry when positions-name-epochs is disabled', () => {
-  breakRule('positions-name-epochs');
+it('resumes from an overwritten entry when position-matches-epoch is disabled', () => {
+  breakRule('position-matches-epoch');
   expect(reachesBackTo(log, { epoch: 2, seq: 3 })).toBe(true);
 });
 
@@ -47,6 +47,6 @@ it('returns only committed entries to historical reads, such as those of a backu
     return seqs;
   };
   expect(told()).toEqual([1]);
-  breakRule('past-committed-only');
+  breakRule('history-committed-only');
   expect(told()).toEqual([1, 2, 3]);
 });

@@ -83,8 +83,8 @@ describe('a replica that is removed from the ring', () => {
     expect(ask(1, 5, [1])).toEqual([]);
   });
 
-  it('is deleted immediately when delete-by-order is disabled', () => {
-    breakRule('delete-by-order');
+  it('is deleted immediately when delete-needs-command is disabled', () => {
+    breakRule('delete-needs-command');
     expect(leftOut().dropped).toEqual([0]);
   });
 });
@@ -117,8 +117,8 @@ describe('entries that are known to be committed', () => {
     expect(a.replica.log).toMatchObject({ syncedEpoch: 1, lastSeq: 3 });
   });
 
-  it('are truncated when committed-never-cut is disabled', () => {
-    breakRule('committed-never-cut');
+  it('are truncated when committed-never-truncated is disabled', () => {
+    breakRule('committed-never-truncated');
     expect(cut(3).replica.log).toMatchObject({ syncedEpoch: 2, lastSeq: 1 });
   });
 });

@@ -103,8 +103,8 @@ describe('a primary that takes part in a consistent cut', () => {
     expect(a.marks.at(-1)?.refused).not.toBe('');
   });
 
-  it('confirms the cut without a read lease when mark-needs-lease is disabled', () => {
-    breakRule('mark-needs-lease');
+  it('confirms the cut without a read lease when cut-needs-lease is disabled', () => {
+    breakRule('cut-needs-lease');
     const a = new ScriptedWorker();
     a.serve(2);
     ask(a, 'hold');
@@ -114,8 +114,8 @@ describe('a primary that takes part in a consistent cut', () => {
     expect(a.marks.at(-1)).toMatchObject({ step: 'vouched', refused: '' });
   });
 
-  it('confirms the cut after the pause timed out when mark-needs-hold is disabled', () => {
-    breakRule('mark-needs-hold');
+  it('confirms the cut after the pause timed out when cut-needs-write-pause is disabled', () => {
+    breakRule('cut-needs-write-pause');
     const a = holding();
     a.pass(markHoldMs + defaultLimits.tickIntervalMs);
     ask(a, 'letGo');
