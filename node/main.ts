@@ -298,7 +298,7 @@ async function openOwnStore(
       endOfTurn: endOfTick.flush,
       afterTurn: endOfTick.last,
       onCorruption: (partition) => {
-        logger.error('damage found in the table', { partition });
+        logger.error('damage found in the table', { event: 'corruption_detected', partition });
         onCorruption(partition);
       },
       onHeld: ({ heldFor, ...held }) => logger.warn(heldTexts[heldFor], { ...held }),
@@ -314,8 +314,14 @@ async function openOwnStore(
     return await open();
   } catch (error) {
     if (!(error instanceof StoreLostData)) throw error;
-    logger.error('the store has lost something and is put aside', { reason: error.message });
-    logger.error('store put aside', { files: putStoreAside(dataDir, clusterId, id) });
+    logger.error('the store has lost something and is put aside', {
+      event: 'corruption_detected',
+      reason: error.message,
+    });
+    logger.error('store put aside', {
+      event: 'store_quarantined',
+      files: putStoreAside(dataDir, clusterId, id),
+    });
     return open();
   }
 }
@@ -334,7 +340,10 @@ async function endStore(store: Store, reason: string, word: AsideWord): Promise<
   // manual review.
   await store.close().catch((error: unknown) => logger.warn('store not closed', describeFailure(error)));
   const { dataDir, clusterId } = configuration;
-  logger.error('store put aside', { files: putStoreAside(dataDir, clusterId, id, word) });
+  logger.error('store put aside', {
+    event: 'store_quarantined',
+    files: putStoreAside(dataDir, clusterId, id, word),
+  });
   process.exit(failureExitCode);
 }
 

@@ -4,6 +4,7 @@
  * Asynchronous calls take a callback, which is called exactly once and, unless stated otherwise, never
  * synchronously.
  */
+import type { LogFields } from '../core/log-event.js';
 import type { RestoreOrder, RestoreState } from '../core/backup/restore-message.js';
 import type { BackupOrder } from '../core/backup/backup-message.js';
 import type { LogOrder } from '../core/backup/log-message.js';
@@ -337,5 +338,5 @@ export interface WorkerOptions {
 /** A structured log event: a constant message and its fields. */
 export interface WorkerEventNote {
   message: string;
-  fields: Record<string, string | number | boolean>;
+  fields: LogFields;
 }

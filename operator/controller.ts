@@ -2,6 +2,7 @@
  * I/O adapter around the controller state machine. Converts incoming calls into events for
  * `ControllerMachine`, and executes the resulting effects through the ports. It makes no decisions itself.
  */
+import type { LogFields } from '../core/log-event.js';
 import { statusOf } from '../core/control/status/cluster-status.js';
 import type { ClusterStatus } from '../core/control/status/cluster-status.js';
 import type { Mark } from '../core/backup/mark.js';
@@ -23,7 +24,7 @@ import type { Clock, ControllerInbox, WorkerExpectation, Links, RingStore } from
 /** A structured log event: a constant message and its variable fields. */
 export interface ControllerNote {
   message: string;
-  fields: Record<string, string | number | boolean>;
+  fields: LogFields;
 }
 
 /**

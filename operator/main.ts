@@ -139,7 +139,7 @@ async function runLocally(
     stop: (reason) => {
       page.tell('Warning', 'ControllerHalted', reason);
       // The process keeps running, so that its status can report the problem to an administrator.
-      logger.error('the controller does nothing more', { reason });
+      logger.error('the controller does nothing more', { event: 'controller_halted', reason });
     },
   });
   const timers = new SystemTimers();

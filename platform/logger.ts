@@ -3,8 +3,9 @@
  * per line, or a human-readable format for terminals.
  */
 import { pino } from 'pino';
+import type { LogEventName } from '../core/log-event.js';
 
-export type Fields = Record<string, unknown>;
+export type Fields = Record<string, unknown> & { event?: LogEventName };
 
 export const logLevels = ['debug', 'info', 'warn', 'error', 'silent'] as const;
 export type LogLevel = (typeof logLevels)[number];

@@ -2,6 +2,7 @@
  * Input events and output effects of the controller state machine. The controller process converts the
  * results of its ports into events and executes the effects. The simulator runs the same code.
  */
+import type { LogFields } from '../log-event.js';
 import type { MarkOutcome } from '../backup/mark-taking.js';
 import type { AccessCopy } from '../protocol/access-copy.js';
 import type { ControlRequest, WorkerReport } from '../protocol/control-message.js';
@@ -64,7 +65,7 @@ export type ControlEffect =
   | { type: 'probe'; token: number; worker: WorkerId; timeoutMs: number }
   | { type: 'load'; token: number }
   | { type: 'swap'; token: number; expected: string | null; record: RingRecord; notes: RingNotes }
-  | { type: 'note'; message: string; fields: Record<string, string | number | boolean> }
+  | { type: 'note'; message: string; fields: LogFields }
   | { type: 'stop'; reason: string };
 
 /** Callback through which the components of the state machine emit effects. */

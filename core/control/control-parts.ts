@@ -2,6 +2,7 @@
  * Creates and wires the components of the controller: its view of the cluster (workers, local stores, the
  * persisted ring), its actions (requests, ring edits, reconfigurations), and their retry state.
  */
+import type { LogFields } from '../log-event.js';
 import { MarkTaking } from '../backup/mark-taking.js';
 import type { Limits } from '../limits.js';
 import { AccessPublisher } from './access-publisher.js';
@@ -104,7 +105,7 @@ export class ControlParts {
     });
   }
 
-  logEvent(message: string, fields: Record<string, string | number | boolean>): void {
+  logEvent(message: string, fields: LogFields): void {
     this.emit({ type: 'note', message, fields });
   }
 

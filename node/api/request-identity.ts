@@ -48,6 +48,6 @@ export class FailureLog {
     }
     const fields = this.untold === 0 ? { ...failed } : { ...failed, untold: this.untold };
     this.untold = 0;
-    this.logger.warn('request failed', fields);
+    this.logger.warn('request failed', { event: 'request_failed', ...fields });
   }
 }

@@ -86,10 +86,14 @@ export function takeBackAsAsked(folder: string): TakenBack | null {
 export function takeBackIfAsked(folder: string, logger: Logger): void {
   try {
     const taken = takeBackAsAsked(folder);
-    if (taken !== null) logger.warn('a store was taken back, as asked', { ...taken });
+    if (taken !== null)
+      logger.warn('a store was taken back, as asked', { event: 'store_unquarantined', ...taken });
   } catch (error) {
     if (!(error instanceof TakeBackRefused)) throw error;
-    logger.error('the store that was asked for is not taken back', { reason: error.message });
+    logger.error('the store that was asked for is not taken back', {
+      event: 'unquarantine_rejected',
+      reason: error.message,
+    });
   }
 }
 

@@ -31,7 +31,8 @@ export class ClusterEvents {
   }
 
   note(note: ControllerNote): void {
-    if (note.message === 'worker lost' && !this.facts.isMissed(String(note.fields.worker))) return;
+    if (note.fields.event === 'worker_unreachable' && !this.facts.isMissed(String(note.fields.worker)))
+      return;
     this.batcher.note(note);
     this.recovery.note(note);
   }

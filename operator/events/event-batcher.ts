@@ -31,28 +31,28 @@ export class EventBatcher {
     private readonly tell: TellEvent,
   ) {}
 
-  note({ message, fields }: ControllerNote): void {
+  note({ fields }: ControllerNote): void {
     const worker = String(fields.worker ?? '');
     const awayMs = Number(fields.awayMs ?? 0);
-    switch (message) {
-      case 'worker lost':
+    switch (fields.event) {
+      case 'worker_unreachable':
         return this.tell('Warning', 'WorkerUnreachable', `${worker} is lost: ${String(fields.evidence)}`);
-      case 'worker back':
+      case 'worker_recovered':
         return this.tell('Normal', 'WorkerRecovered', `${worker} is back after ${durationText(awayMs)}`);
-      case 'ring created':
+      case 'ring_created':
         return this.tell('Normal', 'RingCreated', 'The ring was created');
-      case 'partitions without quorum': {
+      case 'quorum_lost': {
         const count = Number(fields.count);
         const because = count === 1 ? ':' : ', one of them because';
         const text = `${partitionsText(count)} cannot be read or written${because} ${String(fields.reason)}`;
         return this.tell('Warning', 'QuorumLost', text);
       }
-      case 'partitions reconfigured':
+      case 'partitions_reconfigured':
         return this.add(String(fields.kind), {
           count: Number(fields.count),
           tookMs: Number(fields.tookMs),
         });
-      case 'learner added':
+      case 'learner_added':
         return this.add('copy', { count: 1, tookMs: 0 }, String(fields.reason), worker);
       default:
     }
@@ -72,9 +72,7 @@ export class EventBatcher {
     }
     known.count += count;
     known.tookMs = Math.max(known.tookMs, tookMs);
-    // Strip the downtime from the reason: it differs between entries, and the event's timestamp conveys it.
-    const why =
-      reason === 'placement' ? 'each worker is to hold its share' : reason.replace(/ for \d+ s$/, '');
+    const why = reason === 'placement' ? 'rebalancing' : reason;
     if (why !== '' && known.reasons.size < reasonsMax) known.reasons.add(why);
     if (worker !== '' && known.workers.size < workersMax) known.workers.add(worker);
   }

@@ -4,6 +4,7 @@
  *
  *   healthy --(worker down, failover, rebuild, quorum lost, new ring)--> disrupted --(replicated)--> healthy
  */
+import type { LogEventName } from '../../core/log-event.js';
 import { partitionsText } from '../../core/control/status/cluster-status.js';
 import type { PartitionCounts } from '../../core/control/status/cluster-status.js';
 import type { ControllerNote } from '../controller.js';
@@ -12,12 +13,12 @@ import { durationText } from './event-batcher.js';
 import type { TellEvent } from './event-batcher.js';
 
 const lookMs = 2_000;
-const disturbing = new Set([
-  'worker lost',
-  'partitions without quorum',
-  'learner added',
-  'ring created',
-  'reconfiguration begins',
+const disturbing = new Set<LogEventName | undefined>([
+  'worker_unreachable',
+  'quorum_lost',
+  'learner_added',
+  'ring_created',
+  'reconfiguration_started',
 ]);
 
 export class RecoveryWatch {
@@ -30,8 +31,8 @@ export class RecoveryWatch {
     private readonly tell: TellEvent,
   ) {}
 
-  note({ message, fields }: ControllerNote): void {
-    if (this.disturbedAt !== null || !disturbing.has(message)) return;
+  note({ fields }: ControllerNote): void {
+    if (this.disturbedAt !== null || !disturbing.has(fields.event)) return;
     // A primary handover does not reduce replication.
     if (fields.kind === 'move') return;
     this.disturbedAt = this.timers.now();

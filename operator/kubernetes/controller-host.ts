@@ -208,7 +208,8 @@ export class ControllerHost {
       links,
       measurements,
       observe: note,
-      stop: (reason) => note({ message: 'the controller does nothing more', fields: { reason } }),
+      stop: (reason) =>
+        note({ message: 'the controller does nothing more', fields: { event: 'controller_halted', reason } }),
       wake: () => wait(limits.tickIntervalMs),
     });
     own.controller = controller;

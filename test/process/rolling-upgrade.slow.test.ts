@@ -100,6 +100,6 @@ describeWith('baseline release')('a cluster of release 0.2.0', () => {
     cluster.build = baseline;
     await restartController();
     for (const worker of workers) await restartWorker(worker);
-    expect(cluster.logOf('worker-2')).not.toContain('put aside');
+    expect(cluster.logOf('worker-2')).not.toMatch(/store_quarantined|put aside/);
   });
 });

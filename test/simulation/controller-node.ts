@@ -74,7 +74,7 @@ export class ControllerRun implements Endpoint {
       ringStore: world.ringStore.port(this.process),
       links: this.links(),
       observe: ({ message, fields }) => {
-        world.coverage.count(`controller: ${message}`);
+        world.coverage.count(`controller: ${fields.event ?? message}`);
         if (world.scheduler.tracing) world.note(node.id, `${message} ${JSON.stringify(fields)}`);
       },
       stop: (reason) => world.controllerStopped(node.id, reason),

@@ -85,7 +85,7 @@ export const branches = [
   'worker: copy given up',
   'worker: table damaged: a copy has to replace it',
   'worker: disk has room again',
-  'worker: the store has no vote',
+  'worker: vote_suspended',
   'store of another worker refused',
   'store disowned',
   'replica emptied at start',
@@ -98,10 +98,10 @@ export const branches = [
   'http: 504',
   'mark taken',
   'controller: ring document is an older copy',
-  'controller: loss accepted',
-  'controller: learner added',
-  'controller: reconfiguration failed',
-  'controller: partitions without quorum',
+  'controller: data_loss_accepted',
+  'controller: learner_added',
+  'controller: reconfiguration_failed',
+  'controller: quorum_lost',
   'controller: sent through another worker',
 ] as const;
 

@@ -338,7 +338,7 @@ export class WorkerRun implements Endpoint {
   }
 
   private observed({ message, fields }: WorkerEventNote): void {
-    this.world.coverage.count(`worker: ${message}`);
+    this.world.coverage.count(`worker: ${fields.event ?? message}`);
     if (this.world.scheduler.tracing) this.world.note(this.name, `${message} ${JSON.stringify(fields)}`);
   }
 }

@@ -229,5 +229,8 @@ export function isAcceptedBy(loss: AcceptableLoss, code: string): boolean {
 /** Returns the event to log when a loss has been confirmed. */
 export function acceptanceNote({ code, partitions }: AcceptableLoss) {
   const first = partitions[0]?.partition ?? 0;
-  return { message: 'loss accepted', fields: { code, count: partitions.length, first } };
+  return {
+    message: 'loss accepted',
+    fields: { event: 'data_loss_accepted', code, count: partitions.length, first },
+  } as const;
 }

@@ -82,7 +82,7 @@ export function lossOf(view: PlanView, voter: Identity): string {
   if (facts.doubt !== '' && facts.storeId === voter.storeId) return `the store of ${voter.id} has no vote`;
   const { replacementDelayMs } = view.limits;
   if (facts.deadAt !== null && view.now - facts.deadAt >= replacementDelayMs) {
-    return `${voter.id} is away for ${Math.round((view.now - facts.deadAt) / 1_000)} s`;
+    return `${voter.id} has been down for longer than the replacement delay`;
   }
   return '';
 }

@@ -86,7 +86,12 @@ export class Planner {
       schedule.planAtOnce();
       return;
     }
-    this.parts.logEvent('reconfiguration begins', { kind, partitions: free.length, reason });
+    this.parts.logEvent('reconfiguration begins', {
+      event: 'reconfiguration_started',
+      kind,
+      partitions: free.length,
+      reason,
+    });
     measured.tasksBegan(free, record, workers, now);
     reconfigurations.begin(free, record, now);
   }

@@ -2,6 +2,7 @@
  * Ring changes that do not create a configuration, such as worker addresses, the desired replication factor
  * and learners. Each is queued on the `RingDocument`, and applied only if its precondition still holds.
  */
+import type { LogFields } from '../../log-event.js';
 import type { RingRecord } from '../../ring/ring-record.js';
 import { newestFormat } from '../../ring/data-format.js';
 import { hasIdentity, rollbackTo, sameIdentity } from '../../ring/ring-record.js';
@@ -20,7 +21,7 @@ import type { RingDocument } from './ring-document.js';
 import type { WorkerDirectory } from '../workers/worker-directory.js';
 
 interface Dependencies {
-  note(message: string, fields: Record<string, string | number | boolean>): void;
+  note(message: string, fields: LogFields): void;
   isBusy(partition: number): boolean;
   acceptedLoss(): string;
   /** Called after the ring has been changed. */
@@ -114,7 +115,8 @@ export class RingEdits {
         this.learning.delete(partition);
         if (outcome !== 'swapped') return;
         const message = action === 'add' ? 'learner added' : 'learner dropped';
-        this.dependencies.note(message, { partition, worker: learner.id, reason });
+        const event = action === 'add' ? 'learner_added' : 'learner_dropped';
+        this.dependencies.note(message, { event, partition, worker: learner.id, reason });
         this.dependencies.changed(now);
       },
     });

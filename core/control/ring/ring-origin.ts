@@ -97,7 +97,11 @@ export class RingOrigin {
     const { version, epochCounter } = record;
     this.document.create(record, homes, now, (outcome) => {
       if (outcome !== 'swapped') return;
-      this.emit({ type: 'note', message: 'ring created', fields: { version, epochCounter } });
+      this.emit({
+        type: 'note',
+        message: 'ring created',
+        fields: { event: 'ring_created', version, epochCounter },
+      });
       if (accepted !== null) this.emit({ type: 'note', ...acceptanceNote(accepted) });
       this.found();
       this.created(now);

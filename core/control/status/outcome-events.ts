@@ -2,11 +2,12 @@
  * Groups reconfiguration outcomes into log events, so that a failover of 64 partitions that is committed at
  * once produces one line instead of 64.
  */
+import type { LogFields } from '../../log-event.js';
 import type { TaskOutcome } from '../task.js';
 
 export interface OutcomeEvent {
-  message: 'partitions reconfigured' | 'reconfiguration failed';
-  fields: Record<string, string | number>;
+  message: string;
+  fields: LogFields;
 }
 
 interface Together {
@@ -38,8 +39,15 @@ export class OutcomeEvents {
         epoch,
         tookMs: Math.round(tookMs),
       };
-      if (done) return { message: 'partitions reconfigured', fields };
-      return { message: 'reconfiguration failed', fields: { ...fields, reason } };
+      if (done)
+        return {
+          message: 'partitions reconfigured',
+          fields: { event: 'partitions_reconfigured', ...fields },
+        };
+      return {
+        message: 'reconfiguration failed',
+        fields: { event: 'reconfiguration_failed', ...fields, reason },
+      };
     });
     this.groups.clear();
     return notes;

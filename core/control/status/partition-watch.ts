@@ -11,8 +11,8 @@ import { SettlingPartitions } from './settling-partitions.js';
 import { UnservedPartitions } from './unserved-partitions.js';
 
 export interface QuorumNote {
-  message: 'partitions without quorum';
-  fields: { count: number; reason: string };
+  message: string;
+  fields: { event: 'quorum_lost'; count: number; reason: string };
 }
 
 export class PartitionWatch {
@@ -39,7 +39,7 @@ export class PartitionWatch {
       const [reason = ''] = reasons.values();
       this.quorumNotes.push({
         message: 'partitions without quorum',
-        fields: { count: reasons.size, reason },
+        fields: { event: 'quorum_lost', count: reasons.size, reason },
       });
     }
     this.withoutQuorum = reasons.size;

@@ -187,7 +187,8 @@ export class FailureDetector {
     facts.missed = facts.storeId !== '';
     const message = facts.missed ? 'worker lost' : 'worker not reached';
     if (facts.missed) this.measured.lost += 1;
-    const evidence = lostBy === 'refusal' ? 'connection refused' : 'no answer';
-    this.emit({ type: 'note', message, fields: { worker: facts.id, evidence } });
+    const evidence = lostBy === 'refusal' ? 'connection refused' : 'no response';
+    const event = facts.missed ? 'worker_unreachable' : 'worker_not_started';
+    this.emit({ type: 'note', message, fields: { event, worker: facts.id, evidence } });
   }
 }

@@ -4,6 +4,7 @@
  * vote only after a controller that has read the ring since the store was opened has checked it against this
  * state.
  */
+import type { LogFields } from '../../log-event.js';
 import type { WorkerReportOf } from '../../protocol/control-message.js';
 import type { Emit } from '../control-event.js';
 import { doubtByRuns, retiringPrefix } from '../../protocol/store-runs.js';
@@ -147,7 +148,12 @@ export class StoreRegister {
       if (facts.doubt === '') {
         facts.doubt = this.doubtOf(facts, store.report, record);
         if (facts.doubt === '') this.rememberReported(facts.id, store.report);
-        else this.logEvent('store has no vote', { worker: facts.id, reason: facts.doubt });
+        else
+          this.logEvent('store has no vote', {
+            event: 'vote_suspended',
+            worker: facts.id,
+            reason: facts.doubt,
+          });
       }
       const { storeId, runId } = store.report;
       const isOfAnotherCluster = this.isOfAnotherCluster(facts, store.report, record);
@@ -247,7 +253,7 @@ export class StoreRegister {
     this.isSaved = false;
   }
 
-  private logEvent(message: string, fields: Record<string, string>): void {
+  private logEvent(message: string, fields: LogFields): void {
     this.emit({ type: 'note', message, fields });
   }
 }

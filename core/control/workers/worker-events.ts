@@ -43,7 +43,12 @@ export class WorkerEvents {
     const { id: worker, deadAt } = facts;
     const back = isBack(facts, this.parts.document.record);
     this.parts.detector.heard(facts, via, now);
-    if (back) this.parts.logEvent('worker back', { worker, awayMs: Math.round(now - (deadAt ?? now)) });
+    if (back)
+      this.parts.logEvent('worker back', {
+        event: 'worker_recovered',
+        worker,
+        awayMs: Math.round(now - (deadAt ?? now)),
+      });
   }
 
   disconnected(id: WorkerId, now: number): void {

@@ -138,7 +138,7 @@ export class StoreStanding {
   distrust(reason: string): void {
     if (this.doubt !== '') return;
     this.doubt = reason;
-    this.context.logEvent('the store has no vote', { reason });
+    this.context.logEvent('the store has no vote', { event: 'vote_suspended', reason });
   }
 
   /**
@@ -148,7 +148,10 @@ export class StoreStanding {
   breaks(defect: string): void {
     if (this.defect !== '') return;
     this.defect = defect;
-    this.context.logEvent('the store has to be replaced', { reason: defect });
+    this.context.logEvent('the store has to be replaced', {
+      event: 'store_replacement_required',
+      reason: defect,
+    });
   }
 
   /**
@@ -171,7 +174,7 @@ export class StoreStanding {
   private retire(reason: string): void {
     if (this.retirement !== '') return;
     this.retirement = retiringPrefix + reason;
-    this.context.logEvent('the store has to be replaced', { reason });
+    this.context.logEvent('the store has to be replaced', { event: 'store_replacement_required', reason });
   }
 
   /**

@@ -2,6 +2,7 @@
  * State shared by the components of the replica state machine: the worker's identity, the time of the current
  * step, the ring, the replicas, and the effects that the step produces.
  */
+import type { LogFields } from '../../log-event.js';
 import type { ConfigurationKind } from '../../protocol/configuration-kind.js';
 import { assert } from '../../assert.js';
 import type { Limits } from '../../limits.js';
@@ -162,7 +163,7 @@ export class Context {
     this.effects.push({ type: 'report', controller, report });
   }
 
-  logEvent(message: string, fields: Record<string, string | number | boolean> = {}): void {
+  logEvent(message: string, fields: LogFields = {}): void {
     this.effects.push({ type: 'note', message, fields });
   }
 
@@ -223,7 +224,7 @@ export class Context {
   /**
    * Logs a message at most once per minute. Use this for events that other processes can trigger at any rate.
    */
-  logSeldom(message: string, fields: Record<string, string | number | boolean>): void {
+  logSeldom(message: string, fields: LogFields): void {
     if (this.now - (this.loggedAt.get(message) ?? -Infinity) < seldomMs) return;
     this.loggedAt.set(message, this.now);
     this.logEvent(message, fields);

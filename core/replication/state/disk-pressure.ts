@@ -14,6 +14,7 @@
  * Free pages inside a database file count as space for that file only. Part of the reserve must be free on
  * the file system, because every write goes to the WAL first.
  */
+import type { LogFields } from '../../log-event.js';
 import type { WorkerId } from '../../ring/ring-record.js';
 import { commitQuorum } from '../../ring/ring-record.js';
 import type { Limits } from '../../limits.js';
@@ -28,7 +29,7 @@ interface Dependencies {
   readonly self: { readonly id: WorkerId };
   readonly peers: ReadonlyMap<WorkerId, unknown>;
   send(peer: WorkerId, message: PeerMessage): void;
-  logEvent(message: string, fields: Record<string, string | number | boolean>): void;
+  logEvent(message: string, fields: LogFields): void;
 }
 
 type Level = 'enough' | 'little' | 'none';

@@ -3,6 +3,7 @@
  * decisions of its own. An asynchronous effect has a `done` callback, which the worker calls through
  * `ReplicaMachine.resume` with the completion time.
  */
+import type { LogFields } from '../../log-event.js';
 import type { AccessCopy } from '../../protocol/access-copy.js';
 import type { WorkerReport } from '../../protocol/control-message.js';
 import type { Entry } from '../../protocol/entry.js';
@@ -60,7 +61,7 @@ export type Effect =
   | { type: 'answer'; done: () => void }
   /** Requests a call to `flush` at the end of this event loop iteration. */
   | { type: 'flush' }
-  | { type: 'note'; message: string; fields: Record<string, string | number | boolean> }
+  | { type: 'note'; message: string; fields: LogFields }
   /** Persists an access policy, in effect order. A policy that does not match its hash is ignored. */
   | { type: 'keepAccess'; copy: AccessCopy; done: (isGood: boolean) => void }
   /** Starts enforcing an access policy. */

@@ -75,7 +75,8 @@ function followFile(gate: AccessGate, file: string, logger: Logger): () => strin
     if (grants.length > 0 || !gate.isClosed) gate.adopt(rulesOfFile(grants));
     const inEffect = grants.map(({ name }) => name).join();
     if (problem === '') logger.info('who may do what has changed', { grants: inEffect });
-    else logger.error('access policy rejected', { reason: problem, inEffect });
+    else
+      logger.error('access policy rejected', { event: 'access_policy_rejected', reason: problem, inEffect });
   });
   return () => current;
 }
@@ -100,7 +101,8 @@ function followCluster(
     gate.adopt(rules);
     logger.info('who may do what has changed', { version, mode: rules.mode, grants: rules.grants.length });
     const problems = [...(rules.rejected === undefined ? [] : [rules.rejected]), ...leftOut];
-    for (const reason of problems) logger.warn('access policy rejected in part', { reason });
+    for (const reason of problems)
+      logger.warn('access policy rejected in part', { event: 'access_policy_rejected', reason });
     current = problems[0] ?? '';
   };
   return () => kept.problem || current;

@@ -20,17 +20,23 @@ export function tlsOf(
   const tls = new ClientTls(tlsModeOf(values), certificate, keys);
   rejected.track('certificate', () => (tls.mode === 'none' ? '' : (certificate?.problem ?? '')));
   certificate?.follow({
-    changed: (endsAt) => logger.info('certificate for clients', { endsAt: new Date(endsAt).toISOString() }),
+    changed: (endsAt) =>
+      logger.info('certificate for clients', {
+        event: 'certificate_loaded',
+        endsAt: new Date(endsAt).toISOString(),
+      }),
     refused(reason) {
       const isFirst = certificate.context === null;
       logger.warn(isFirst ? 'clients cannot use TLS yet' : 'certificate rejected; keeping the previous one', {
+        event: 'certificate_rejected',
         reason,
       });
     },
   });
   setInterval(() => {
     const addresses = tls.takePlainAddresses();
-    if (addresses.length > 0) logger.warn('clients do not use TLS', { addresses: addresses.join() });
+    if (addresses.length > 0)
+      logger.warn('clients do not use TLS', { event: 'plaintext_clients', addresses: addresses.join() });
   }, plainToldMs).unref();
   return tls;
 }

@@ -56,7 +56,7 @@ describe('a request', () => {
     const requestId = response.headers.get('X-Request-Id') ?? '';
     expect(requestId).toMatch(/^[0-9a-f]{32}$/);
     expect(api.logLines.map((line) => JSON.parse(line) as object)).toMatchObject([
-      { level: 'warn', msg: 'request failed', requestId, method: 'PUT', status: 503, code: 'no-quorum' },
+      { level: 'warn', event: 'request_failed', requestId, method: 'PUT', status: 503, code: 'no-quorum' },
     ]);
   });
 

@@ -65,7 +65,7 @@ describe('after two of three disks are lost', () => {
     cluster.run(30_000);
     expect(loss(cluster)).toBeNull();
     expectFull(cluster);
-    const accepted = cluster.notes.filter(({ message }) => message === 'loss accepted');
+    const accepted = cluster.notes.filter(({ fields }) => fields.event === 'data_loss_accepted');
     expect(accepted.map(({ fields }) => fields.count)).toEqual([partitions.length]);
     expectIntact(cluster);
     partitions.forEach((partition, index) => {
@@ -87,7 +87,7 @@ describe('after two of three disks are lost', () => {
     cluster.run(100);
     cluster.acceptedLoss = code;
     cluster.run(30_000);
-    expect(cluster.notes.some(({ message }) => message === 'loss accepted')).toBe(false);
+    expect(cluster.notes.some(({ fields }) => fields.event === 'data_loss_accepted')).toBe(false);
     expectFull(cluster);
   });
 });

@@ -41,7 +41,7 @@ it.each(['wiped', 'never'] as const)(
       cluster.acceptedLoss = controller.status().acceptableLoss?.code ?? '';
       cluster.run(20_000);
     }
-    expect(cluster.notes.some(({ message }) => message === 'loss accepted')).toBe(true);
+    expect(cluster.notes.some(({ fields }) => fields.event === 'data_loss_accepted')).toBe(true);
     if (comesBack === 'never') for (const id of ['w1', 'w2']) cluster.worker(id).start({ wiped: true });
     expectFull(cluster);
     expectIntact(cluster);
@@ -57,7 +57,7 @@ it('invalidates the confirmation code once one of the disks returns', () => {
   cluster.run(100);
   cluster.acceptedLoss = code;
   cluster.run(30_000);
-  expect(cluster.notes.some(({ message }) => message === 'loss accepted')).toBe(false);
+  expect(cluster.notes.some(({ fields }) => fields.event === 'data_loss_accepted')).toBe(false);
   expectFull(cluster);
   expectIntact(cluster);
 });

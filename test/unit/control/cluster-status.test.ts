@@ -14,7 +14,7 @@ function statusOf(cluster: FakeCluster): ClusterStatus {
 }
 
 function quorumNotes(cluster: FakeCluster): string[] {
-  const notes = cluster.notes.filter(({ message }) => message === 'partitions without quorum');
+  const notes = cluster.notes.filter(({ fields }) => fields.event === 'quorum_lost');
   return notes.map(({ fields }) => `${fields.count}: ${fields.reason}`);
 }
 

@@ -104,16 +104,16 @@ describe('ring updates', () => {
 describe('a failover', () => {
   it('completes before planned changes start', () => {
     const cluster = settledCluster({ partitionCount: 64 });
-    const noted = (message: string, kind: string) =>
-      cluster.notes.findIndex((note) => note.message === message && note.fields.kind === kind);
+    const noted = (event: string, kind: string) =>
+      cluster.notes.findIndex((note) => note.fields.event === event && note.fields.kind === kind);
     cluster.notes.length = 0;
     cluster.worker('w1').kill();
-    cluster.runUntil(() => noted('reconfiguration begins', 'failover') >= 0, 5_000);
+    cluster.runUntil(() => noted('reconfiguration_started', 'failover') >= 0, 5_000);
     cluster.wish('w2', 'restart');
-    cluster.runUntil(() => noted('reconfiguration begins', 'move') >= 0, 10_000);
-    const done = noted('partitions reconfigured', 'failover');
+    cluster.runUntil(() => noted('reconfiguration_started', 'move') >= 0, 10_000);
+    const done = noted('partitions_reconfigured', 'failover');
     expect(done).toBeGreaterThan(0);
-    expect(noted('reconfiguration begins', 'move')).toBeGreaterThan(done);
+    expect(noted('reconfiguration_started', 'move')).toBeGreaterThan(done);
   });
 });
 
@@ -208,7 +208,7 @@ describe('a leader that syncs its partitions slowly', () => {
     const led = () => cluster.document?.partitions.filter(({ primary }) => primary.id === 'w1').length;
     expect(led()).toBeGreaterThan(2);
     expect(cluster.runUntil(() => led() === 0, 12_000)).toBeGreaterThan(0);
-    expect(cluster.notes.map(({ message }) => message)).not.toContain('reconfiguration failed');
+    expect(cluster.notes.map(({ fields }) => fields.event)).not.toContain('reconfiguration_failed');
     cluster.run(1_000);
     expectIntact(cluster);
   });

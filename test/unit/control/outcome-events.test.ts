@@ -27,15 +27,30 @@ describe('reconfiguration outcome events', () => {
     expect(notes.take()).toEqual([
       {
         message: 'partitions reconfigured',
-        fields: { ...failover, count: 4, partitions: '3-5,9', tookMs: 109 },
+        fields: { event: 'partitions_reconfigured', ...failover, count: 4, partitions: '3-5,9', tookMs: 109 },
       },
       {
         message: 'reconfiguration failed',
-        fields: { ...failover, count: 1, partitions: '8', epoch: 0, tookMs: 1, reason: 'no quorum' },
+        fields: {
+          event: 'reconfiguration_failed',
+          ...failover,
+          count: 1,
+          partitions: '8',
+          epoch: 0,
+          tookMs: 1,
+          reason: 'no quorum',
+        },
       },
       {
         message: 'partitions reconfigured',
-        fields: { ...failover, count: 1, partitions: '6', epoch: 8, tookMs: 1 },
+        fields: {
+          event: 'partitions_reconfigured',
+          ...failover,
+          count: 1,
+          partitions: '6',
+          epoch: 8,
+          tookMs: 1,
+        },
       },
     ]);
     expect(notes.take()).toEqual([]);

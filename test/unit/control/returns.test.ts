@@ -6,7 +6,9 @@ import type { FakeCluster } from './fake-cluster.js';
 const awayMs = 3_000;
 
 function saidToBeBack(cluster: FakeCluster): unknown[] {
-  return cluster.notes.filter(({ message }) => message === 'worker back').map(({ fields }) => fields.worker);
+  return cluster.notes
+    .filter(({ fields }) => fields.event === 'worker_recovered')
+    .map(({ fields }) => fields.worker);
 }
 
 describe('a worker that connects', () => {

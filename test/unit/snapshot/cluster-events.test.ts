@@ -29,14 +29,17 @@ describe('human-readable cluster events', () => {
   it('summarize a failover of many partitions in one event, and report the recovery', () => {
     const { timers, told, counts, events } = started();
     counts.fullyReplicated = 32;
-    events.note({ message: 'worker lost', fields: { worker: 'worker-2', evidence: 'connection refused' } });
+    events.note({
+      message: '',
+      fields: { event: 'worker_unreachable', worker: 'worker-2', evidence: 'connection refused' },
+    });
     timers.advance(100);
     for (const [count, tookMs] of [
       [30, 300],
       [2, 331],
     ] as const) {
       const fields = { kind: 'failover', count, partitions: '', tookMs, epoch: 9 };
-      events.note({ message: 'partitions reconfigured', fields });
+      events.note({ message: '', fields: { event: 'partitions_reconfigured', ...fields } });
     }
     timers.advance(10_000);
     counts.fullyReplicated = 64;
@@ -55,21 +58,21 @@ describe('human-readable cluster events', () => {
     const { timers, told, counts, events } = started();
     counts.fullyReplicated = 32;
     for (let partition = 0; partition < 8; partition += 1) {
-      const fields = { partition, worker: 'worker-4', reason: `worker-2 is away for ${60 + partition} s` };
-      events.note({ message: 'learner added', fields });
+      const fields = { partition, worker: 'worker-4', reason: 'worker-2 is down' };
+      events.note({ message: '', fields: { event: 'learner_added', ...fields } });
       timers.advance(1_000);
     }
     timers.advance(10_000);
     expect(told).toContain(
-      '10000 Normal ReplicaRebuildStarted: Copies of 8 partitions go to worker-4: worker-2 is away',
+      '10000 Normal ReplicaRebuildStarted: Copies of 8 partitions go to worker-4: worker-2 is down',
     );
   });
 
   it('report intermediate steps before the recovery', () => {
     const { timers, told, events } = started();
-    events.note({ message: 'worker lost', fields: { worker: 'w', evidence: 'no answer' } });
+    events.note({ message: '', fields: { event: 'worker_unreachable', worker: 'w', evidence: 'no answer' } });
     const fields = { kind: 'replace', count: 1, partitions: '1', tookMs: 5 };
-    events.note({ message: 'partitions reconfigured', fields });
+    events.note({ message: '', fields: { event: 'partitions_reconfigured', ...fields } });
     timers.advance(60_000);
     expect(told.map((line) => line.split(' ')[2])).toEqual([
       'WorkerUnreachable:',
@@ -81,8 +84,11 @@ describe('human-readable cluster events', () => {
   it('report no lost worker before a ring exists, and stop polling while the status is unknown', () => {
     const { timers, told, known, events } = started();
     known.counts = null;
-    events.note({ message: 'worker lost', fields: { worker: 'worker-1', evidence: 'no answer' } });
-    events.note({ message: 'ring created', fields: {} });
+    events.note({
+      message: '',
+      fields: { event: 'worker_unreachable', worker: 'worker-1', evidence: 'no answer' },
+    });
+    events.note({ message: '', fields: { event: 'ring_created' } });
     timers.advance(60_000);
     expect(told).toEqual(['0 Normal RingCreated: The ring was created']);
     expect(timers.count).toBe(0);
