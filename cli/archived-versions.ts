@@ -21,7 +21,7 @@ export interface ArchivedVersion {
 
 export interface ArchiveOptions extends StoreOptions {
   /** The cluster or timeline. Defaults to the running cluster, if the target has backups of it. */
-  store?: string;
+  sourceCluster?: string;
 }
 
 /** Yields the versions of a key in the backup target `place`, newest first, or only the version `wanted`. */
@@ -32,8 +32,8 @@ export async function* archivedVersions(
   wanted?: string,
 ): AsyncGenerator<ArchivedVersion, void, undefined> {
   const library = await import('../backup/index.js');
-  const { store = '' } = options;
-  const defaultStore = options.store === undefined ? await runningClusterId(options) : '';
+  const { sourceCluster: store = '' } = options;
+  const defaultStore = options.sourceCluster === undefined ? await runningClusterId(options) : '';
   try {
     const catalog = await library.BackupCatalog.open(await library.openTargetAt(place));
     const workFolder = privateFolder(tmpdir(), 'kvorum-history-');
@@ -77,7 +77,7 @@ export async function putBack(
   const condition = current === undefined ? { ifAbsent: true } : { ifMatch: current.version };
   const isKept = found.expiring === true && expiry.ttl === undefined && expiry.owner === undefined;
   if (isKept && current?.expiresIn === undefined) {
-    const message = `The earlier value of ${JSON.stringify(key)} had a TTL or an owner: specify --ttl or --with to restore it`;
+    const message = `The earlier value of ${JSON.stringify(key)} had a TTL or an owner: specify --ttl or --owner to restore it`;
     throw new InvalidRequestError(message, { code: 'expiry-required', applied: 'nothing' });
   }
   const value = new Uint8Array(Buffer.from(found.valueBase64 ?? '', 'base64'));

@@ -1,5 +1,5 @@
 /**
- * The directory of `kvorum watch --into`: one file per key under a prefix, and nothing else.
+ * The directory of `kvorum watch --sync-dir`: one file per key under a prefix, and nothing else.
  *
  * Files are replaced atomically. Files without a key are deleted, so the directory must be empty or have been
  * created by an earlier watch of the same prefix.
@@ -34,7 +34,9 @@ export class KeptFolder {
   /** @throws {@link UsageError} if the prefix is unsuitable or the directory contains other files. */
   static async open(folder: string, prefix: string): Promise<KeptFolder> {
     if (!endsWithSeparator.test(prefix))
-      throw new UsageError(`--into requires a prefix that ends with one of / : . _ = -, such as ${prefix}/`);
+      throw new UsageError(
+        `--sync-dir requires a prefix that ends with one of / : . _ = -, such as ${prefix}/`,
+      );
     try {
       await mkdir(folder, { recursive: true });
       const names = await readdir(folder);

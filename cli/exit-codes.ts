@@ -14,16 +14,19 @@ import {
 
 /** Exit codes by outcome. Each `meaning` must match the table in `docs/command_line.md` exactly. */
 export const exitCodes = {
-  done: { code: 0, meaning: 'done' },
+  done: { code: 0, meaning: 'success' },
   no: {
     code: 1,
     meaning:
-      'no: the key is absent, the condition does not hold, the lock is taken, jobs failed, the file is not whole, or keys cannot be used',
+      'negative result: missing key, failed condition, lock timeout, failed jobs, invalid file or unavailable keys',
   },
-  usage: { code: 2, meaning: 'the command is wrong: it would fail again' },
-  notApplied: { code: 3, meaning: 'no store was reached, or it cannot do it now: nothing was applied' },
-  notAllowed: { code: 4, meaning: 'not allowed' },
-  unknown: { code: 5, meaning: 'unknown: the write may or may not have been applied, or was in part' },
+  usage: { code: 2, meaning: 'invalid usage or request: a retry would fail too' },
+  notApplied: { code: 3, meaning: 'cluster unreachable or unavailable: nothing was applied' },
+  notAllowed: { code: 4, meaning: 'authentication failed or permission denied' },
+  unknown: {
+    code: 5,
+    meaning: 'unknown outcome: the write may have been applied in full, in part or not at all',
+  },
   interrupted: { code: 130, meaning: 'interrupted by Ctrl-C: a write may have been applied' },
 } as const;
 

@@ -1,4 +1,4 @@
-/** Reads the value for `put` or `append` from the argument, stdin or a file. */
+/** Reads the value for `put` or `enqueue` from the argument, stdin or a file. */
 import { createReadStream, fstatSync } from 'node:fs';
 import { UsageError } from './exit-codes.js';
 

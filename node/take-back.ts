@@ -1,16 +1,14 @@
 /**
- * Command-line tool that returns a quarantined local store to its worker.
- *
- *   node dist/node/take-back.js FOLDER [N]
+ * Entry point of `kvorum unquarantine DIR [N]`, which returns a quarantined local store to its worker.
  */
 import { StoreLocked } from './storage/storage-error.js';
 import { TakeBackRefused, askToTakeBack, takeBack } from './storage/take-back.js';
 import { configurationExitCode } from '../platform/configuration/configuration.js';
 
 const usage =
-  'node dist/node/take-back.js FOLDER [N]\n' +
-  'FOLDER: of one worker, as kvorum-data/worker-2, or /data in its pod\n' +
-  'N: the number in the names of the files that were put aside, the highest if left out\n';
+  'Usage: kvorum unquarantine DIR [N]\n' +
+  "  DIR  the worker's data directory, such as kvorum-data/worker-2, or /data in a pod\n" +
+  '  N    number in the names of the quarantined files (default: the highest)\n';
 const whatFollows =
   'When the worker starts, the controller compares the store with what is known of it: if it fits, it takes ' +
   'part again; if not, it has no vote, and is put aside again once the others hold everything.\n';

@@ -3,6 +3,7 @@ import { statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
+import type { Command } from 'commander';
 import type { Verified } from '../../backup/index.js';
 import { AccessError, InvalidRequestError, UnavailableError } from '../../client/index.js';
 import { proveFolder } from '../../platform/access/folder-proof.js';
@@ -17,8 +18,10 @@ import type { Ending } from '../exit-codes.js';
 import { say, writeData, writeJson } from '../output.js';
 import { endpointsOf, tokenOf } from '../connection/connection-options.js';
 import type { StoreOptions } from '../connection/connection-options.js';
+import { sharedHelp } from './definition.js';
+import type { Run } from './definition.js';
 
-export interface BackupCommandOptions extends ControllerOptions {
+interface BackupCommandOptions extends ControllerOptions {
   to?: string;
 }
 
@@ -42,7 +45,7 @@ const askMs = 5_000;
 const silenceMs = 30_000;
 const testProgram = path.resolve(import.meta.dirname, '../../launcher/test-restore.js');
 
-export async function backup(options: BackupCommandOptions): Promise<Ending> {
+async function backup(options: BackupCommandOptions): Promise<Ending> {
   if (options.place !== undefined)
     throw new UsageError('in Kubernetes a KvorumBackup makes one: kubectl explain kvorumbackup.spec');
   const controller = await findController(options);
@@ -169,7 +172,7 @@ export function isBackupPlace(name: string): boolean {
 export interface VerifyBackupOptions extends StoreOptions {
   all?: true;
   restore?: true;
-  store?: string;
+  sourceCluster?: string;
   backup?: string;
   /** Recovery target time, in Unix milliseconds. */
   at?: number;
@@ -185,7 +188,7 @@ export async function verifyBackups(place: string, options: VerifyBackupOptions)
   const target = await library.openTargetAt(place).catch((error: unknown) => {
     throw error instanceof library.InvalidTarget ? new UsageError(error.message, { cause: error }) : error;
   });
-  const { store = '', backup = '', at, all = false, output } = options;
+  const { sourceCluster: store = '', backup = '', at, all = false, output } = options;
   const onVerified = (verified: Verified) =>
     process.stdout.write(output === 'json' ? readableJson(verified) : `${describeVerified(verified)}\n`);
   const selection = { store, backup, all, ...(at === undefined ? {} : { at }) };
@@ -228,10 +231,10 @@ function describeVerified({
 
 /** Restores the selected recovery point into a temporary cluster, and returns the exit code of the test. */
 async function runTestRestore(place: string, options: VerifyBackupOptions): Promise<number> {
-  const { store, backup, at, output } = options;
+  const { sourceCluster, backup, at, output } = options;
   const selection = Object.entries({
     from: place,
-    store,
+    'source-cluster': sourceCluster,
     backup,
     at: at === undefined ? at : new Date(at).toISOString(),
   })
@@ -239,4 +242,16 @@ async function runTestRestore(place: string, options: VerifyBackupOptions): Prom
     .map(([name, value]) => `--${name}=${value}`);
   const command = [process.execPath, testProgram, ...selection, ...(output === 'json' ? ['--json'] : [])];
   return (await runCommand(command, { environment: {} })).code;
+}
+
+/** Registers `backup`. */
+export function addBackupCommand(program: Command, run: Run): void {
+  program
+    .command('backup')
+    .description('create a consistent full backup of the cluster')
+    .option('--to <DIR>', "directory on the cluster's host (default: the cluster's --backup-target)")
+    .option('--controller <URL>', sharedHelp.controller)
+    .action((_options, command: Command) =>
+      run(false, () => backup(command.optsWithGlobals<BackupCommandOptions>())),
+    );
 }

@@ -2,8 +2,10 @@
 import type { Command } from 'commander';
 import { flagNames } from '../../platform/configuration/setting-name.js';
 import { UsageError } from '../exit-codes.js';
+import { writeData } from '../output.js';
+import type { Run } from './definition.js';
 
-export const shells = ['bash', 'zsh'] as const;
+const shells = ['bash', 'zsh'] as const;
 /** Hidden command that receives kubectl's completion requests. */
 export const completionQuestion = '__complete';
 
@@ -15,12 +17,20 @@ interface Choices {
 }
 
 /** Words omitted for the kubectl plugin, which starts no local cluster and already selects the target. */
-const notForKubectl = new Set(['start', 'restore', 'completion', '--kube', '--endpoint', '--controller']);
+const notForKubectl = new Set([
+  'start',
+  'unquarantine',
+  'restore',
+  'completion',
+  '--kube',
+  '--endpoint',
+  '--controller',
+]);
 
 /**
  * Returns the script for `source <(kvorum completion bash)`. It falls back to file names if no word matches.
  */
-export async function completionScript(program: Command, shell: string): Promise<string> {
+async function completionScript(program: Command, shell: string): Promise<string> {
   // Imported lazily, because these modules have many dependencies.
   const { launcherSettings } = await import('../../launcher/config.js');
   const { restoreSettings } = await import('../../launcher/restore-settings.js');
@@ -37,7 +47,7 @@ export async function completionScript(program: Command, shell: string): Promise
 /**
  * Returns completions in kubectl's plugin format: the matching words, then `:4` to disable file completion.
  */
-export function kubectlCompletion(program: Command, typed: readonly string[]): string {
+function kubectlCompletion(program: Command, typed: readonly string[]): string {
   const { commands, first } = choicesOf(program, { start: [], restore: [] });
   const [begun = ''] = typed.slice(-1);
   const command = commands.find(({ names }) => typed.slice(0, -1).some((word) => names.includes(word)));
@@ -65,7 +75,7 @@ function choicesOf(program: Command, launched: Record<string, string[]>): Choice
 }
 
 function longOptions(command: Command): string[] {
-  return command.options.flatMap(({ long }) => long ?? []);
+  return command.options.flatMap(({ long, hidden }) => (hidden ? [] : (long ?? [])));
 }
 
 function bashScript(choice: string): string {
@@ -94,4 +104,22 @@ ${choice}
 }
 compdef _kvorum kvorum
 `;
+}
+
+/** Registers `completion` and the hidden command that serves kubectl's completion requests. */
+export function addCompletionCommands(program: Command, run: Run): void {
+  const print = (text: () => string | Promise<string>) =>
+    run(false, async () => {
+      await writeData(await text());
+      return 'done';
+    });
+  program
+    .command('completion')
+    .description('print a shell completion script; use it with: source <(kvorum completion bash)')
+    .argument('<SHELL>', shells.join(' or '))
+    .action((shell: string) => print(() => completionScript(program, shell)));
+  program
+    .command(completionQuestion, { hidden: true })
+    .argument('[WORDS...]')
+    .action((words: string[]) => print(() => kubectlCompletion(program, words)));
 }

@@ -1,4 +1,6 @@
 /** The `history` and `undo` commands. */
+import { Option } from 'commander';
+import type { Command } from 'commander';
 import { history as versionsOf, KvorumError, undo as takeBack } from '../../client/index.js';
 import type { UndoResult } from '../../client/index.js';
 import { archivedVersions, isOlder, putBack } from '../archived-versions.js';
@@ -9,21 +11,23 @@ import { writing } from './keys.js';
 import { say, writeData, writeJson } from '../output.js';
 import { storeOf } from '../connection/connection-options.js';
 import { argumentText } from '../value-input.js';
+import { parseDuration, sharedHelp } from './definition.js';
+import type { Run } from './definition.js';
 
-export interface HistoryCommandOptions extends ArchiveOptions {
+interface HistoryCommandOptions extends ArchiveOptions {
   /** Backup target whose log archive supplies versions that the cluster has compacted. */
   archive?: string;
 }
 
-export interface UndoCommandOptions extends HistoryCommandOptions {
+interface UndoCommandOptions extends HistoryCommandOptions {
   to?: string;
   /** TTL of the restored value, in milliseconds. */
   ttl?: number;
-  with?: string;
+  owner?: string;
 }
 
 /** Prints a key's versions as they arrive, because the history can be long. */
-export async function history(key: string, options: HistoryCommandOptions): Promise<Ending> {
+async function history(key: string, options: HistoryCommandOptions): Promise<Ending> {
   const checked = argumentText(key);
   let found = 0;
   let oldest = '';
@@ -48,7 +52,7 @@ export async function history(key: string, options: HistoryCommandOptions): Prom
   return 'no';
 }
 
-export async function undo(key: string, options: UndoCommandOptions): Promise<Ending> {
+async function undo(key: string, options: UndoCommandOptions): Promise<Ending> {
   const checked = argumentText(key);
   const undone = await writing(() => takeBackFrom(checked, options));
   if (options.output === 'json') await writeJson(undone);
@@ -58,7 +62,7 @@ export async function undo(key: string, options: UndoCommandOptions): Promise<En
 
 async function takeBackFrom(key: string, options: UndoCommandOptions): Promise<UndoResult> {
   const { to, archive } = options;
-  const expiry = { ttl: options.ttl === undefined ? undefined : options.ttl / 1_000, owner: options.with };
+  const expiry = { ttl: options.ttl === undefined ? undefined : options.ttl / 1_000, owner: options.owner };
   try {
     return await takeBack(storeOf(options), key, { to, ...expiry });
   } catch (error) {
@@ -75,4 +79,34 @@ async function takeBackFrom(key: string, options: UndoCommandOptions): Promise<U
     if (wanted === undefined) throw error;
     return putBack((type) => storeOf(options, type), key, wanted, expiry);
   }
+}
+
+/** Registers `history` and `undo`. */
+export function addHistoryCommands(program: Command, run: Run): void {
+  const archiveHelp = 'backup target from whose log archive compacted versions are read';
+  program
+    .command('history')
+    .description('list the versions of a key, latest first')
+    .argument('<KEY>', sharedHelp.key)
+    .option('--archive <TARGET>', archiveHelp)
+    .option('--source-cluster <ID>', sharedHelp.sourceCluster)
+    .action((key: string, _options, command: Command) =>
+      run(false, () => history(key, command.optsWithGlobals<HistoryCommandOptions>())),
+    );
+  program
+    .command('undo')
+    .description('revert the latest write or deletion of a key')
+    .argument('<KEY>', sharedHelp.key)
+    .option('--to <VERSION>', 'version to restore, as listed by `history` (default: the previous one)')
+    .option(
+      '--ttl <TIME>',
+      'time to live of the restored value (default: keep the current one)',
+      parseDuration,
+    )
+    .addOption(new Option('--owner <KEY>', 'owner key of the restored value').conflicts('ttl'))
+    .option('--archive <TARGET>', archiveHelp)
+    .option('--source-cluster <ID>', sharedHelp.sourceCluster)
+    .action((key: string, _options, command: Command) =>
+      run(true, () => undo(key, command.optsWithGlobals<UndoCommandOptions>())),
+    );
 }

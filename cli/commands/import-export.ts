@@ -1,4 +1,5 @@
 /** The commands `export`, `import` and `verify`. The client library implements the file format. */
+import type { Command } from 'commander';
 import { exportKeys, importKeys, InvalidRequestError, verifyExport } from '../../client/index.js';
 import type { Difference, ImportResult } from '../../client/index.js';
 import type { Ending } from '../exit-codes.js';
@@ -8,21 +9,25 @@ import { longPatience } from '../connection/bulk-timeout.js';
 import { storeOf } from '../connection/connection-options.js';
 import type { StoreOptions } from '../connection/connection-options.js';
 import { argumentText } from '../value-input.js';
+import { isBackupPlace, verifyBackups } from './backup.js';
+import type { VerifyBackupOptions } from './backup.js';
+import { parseTimestamp, sharedHelp } from './definition.js';
+import type { Run } from './definition.js';
 
-export interface ExportCommandOptions extends StoreOptions {
+interface ExportCommandOptions extends StoreOptions {
   omitExpiring?: true;
 }
 
-export interface ImportCommandOptions extends StoreOptions {
+interface ImportCommandOptions extends StoreOptions {
   partial?: true;
 }
 
-export interface VerifyCommandOptions extends ImportCommandOptions {
+interface VerifyCommandOptions extends ImportCommandOptions {
   live?: true;
 }
 
 /** Writes an export to stdout. */
-export async function runExport(prefix: string, options: ExportCommandOptions): Promise<Ending> {
+async function runExport(prefix: string, options: ExportCommandOptions): Promise<Ending> {
   const wanted = { prefix: argumentText(prefix), omitExpiring: options.omitExpiring };
   const timeoutMs = await longPatience(options);
   for await (const text of exportKeys(storeOf(options), { ...wanted, timeoutMs })) await writeData(text);
@@ -30,7 +35,7 @@ export async function runExport(prefix: string, options: ExportCommandOptions): 
 }
 
 /** Validates a file while copying it, and then imports the copy. Nothing of an invalid file is stored. */
-export async function runImport(name: string, options: ImportCommandOptions): Promise<Ending> {
+async function runImport(name: string, options: ImportCommandOptions): Promise<Ending> {
   const { partial } = options;
   const spool = await Spool.create();
   try {
@@ -63,7 +68,7 @@ const differenceTexts: Record<Difference, string> = {
 };
 
 /** Validates a file. With `--live`, also compares it with the cluster. */
-export async function runVerify(name: string, options: VerifyCommandOptions): Promise<Ending> {
+async function runVerify(name: string, options: VerifyCommandOptions): Promise<Ending> {
   const live = options.live && { against: storeOf(options), timeoutMs: await longPatience(options) };
   try {
     const result = await verifyExport(readInput(name), {
@@ -87,4 +92,46 @@ export async function runVerify(name: string, options: VerifyCommandOptions): Pr
 
 function isInvalidExport(error: unknown): error is InvalidRequestError {
   return error instanceof InvalidRequestError && error.code === 'invalid-export';
+}
+
+/** Registers `export`, `import` and `verify`. */
+export function addImportExportCommands(program: Command, run: Run): void {
+  const partialHelp = 'accept a file that lacks the final line of an export';
+  program
+    .command('export')
+    .description('write keys, values and expiry times to stdout, one key per line')
+    .argument('[PREFIX]', sharedHelp.prefix, '')
+    .option('--omit-expiring', 'omit keys with a TTL and dependent keys')
+    .action((prefix: string, _options, command: Command) =>
+      run(false, () => runExport(prefix, command.optsWithGlobals<ExportCommandOptions>())),
+    );
+  program
+    .command('import')
+    .description('import keys from an export file; an invalid or truncated file is rejected')
+    .argument('<FILE>', 'export file, or - for stdin')
+    .option('--partial', partialHelp)
+    .action((file: string, _options, command: Command) =>
+      run(true, () => runImport(file, command.optsWithGlobals<ImportCommandOptions>())),
+    );
+  program
+    .command('verify')
+    .description('check that an export is complete, or that a restore from a backup target would succeed')
+    .argument('<SOURCE>', 'export file, - for stdin, or backup target (a directory or s3://BUCKET/PREFIX)')
+    .optionsGroup('Options for export files:')
+    .option('--live', 'also check that the cluster contains every key and value of the file')
+    .option('--partial', partialHelp)
+    .optionsGroup('Options for backup targets:')
+    .option('--all', 'check every backup and the entire log archive')
+    .option('--source-cluster <ID>', sharedHelp.sourceCluster)
+    .option('--backup <NAME>', 'check this backup, such as 2026-12-18T03-17-02Z')
+    .option('--at <TIMESTAMP>', 'check the recovery point of this time (default: the latest)', parseTimestamp)
+    .option('--restore', 'also run a test restore into a temporary cluster')
+    .option('--backup-identity <FILE>', sharedHelp.backupIdentity)
+    .action((source: string, _options, command: Command) =>
+      run(false, () =>
+        isBackupPlace(source)
+          ? verifyBackups(source, command.optsWithGlobals<VerifyBackupOptions>())
+          : runVerify(source, command.optsWithGlobals<VerifyCommandOptions>()),
+      ),
+    );
 }

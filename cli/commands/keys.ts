@@ -1,4 +1,6 @@
 /** The `get`, `put` and `rm` commands. They use the client library, which retries during a failover. */
+import { Option } from 'commander';
+import type { Command } from 'commander';
 import { deleteKeys } from '../../client/index.js';
 import type { Entry } from '../../client/index.js';
 import { UsageError } from '../exit-codes.js';
@@ -7,32 +9,34 @@ import { patiently, say, writeData, writeJson } from '../output.js';
 import { storeOf } from '../connection/connection-options.js';
 import type { StoreOptions } from '../connection/connection-options.js';
 import { argumentText, readValue } from '../value-input.js';
+import { parseDuration, sharedHelp } from './definition.js';
+import type { Run } from './definition.js';
 
-export interface PutCommandOptions extends StoreOptions {
+interface PutCommandOptions extends StoreOptions {
   ifAbsent?: boolean;
   ifMatch?: string;
-  type?: string;
+  contentType?: string;
   /** TTL in milliseconds, or `keep` to preserve the current expiry time. */
   ttl?: number | 'keep';
-  with?: string;
+  owner?: string;
 }
 
-export interface GetCommandOptions extends StoreOptions {
-  at?: string;
+interface GetCommandOptions extends StoreOptions {
+  atVersion?: string;
 }
 
-export interface RmCommandOptions extends Pick<PutCommandOptions, 'ifMatch'>, StoreOptions {
+interface RmCommandOptions extends Pick<PutCommandOptions, 'ifMatch'>, StoreOptions {
   recursive?: true;
 }
 
 const newline = 10;
 const mediaType = /^[\x21-\x7e][\x20-\x7e]{0,254}$/;
 
-export async function get(key: string, options: GetCommandOptions): Promise<Ending> {
+async function get(key: string, options: GetCommandOptions): Promise<Ending> {
   const store = storeOf(options);
   const checked = argumentText(key);
-  const entry = await patiently(() => store.get(checked, { version: options.at }));
-  if (entry === undefined) return noSuchKey(key, options.at);
+  const entry = await patiently(() => store.get(checked, { version: options.atVersion }));
+  if (entry === undefined) return noSuchKey(key, options.atVersion);
   if (options.output === 'json') {
     await writeJson(jsonOf(entry));
   } else {
@@ -43,17 +47,13 @@ export async function get(key: string, options: GetCommandOptions): Promise<Endi
   return 'done';
 }
 
-export async function put(
-  key: string,
-  source: string | undefined,
-  options: PutCommandOptions,
-): Promise<Ending> {
-  const { ifAbsent, ifMatch, type } = options;
+async function put(key: string, source: string | undefined, options: PutCommandOptions): Promise<Ending> {
+  const { ifAbsent, ifMatch, contentType: type } = options;
   checkType(type);
   const checked = argumentText(key);
   const { bytes, contentType } = await readValue(source);
   const ttl = typeof options.ttl === 'number' ? options.ttl / 1_000 : options.ttl;
-  const condition = { ttl, owner: options.with, ...(ifMatch === undefined ? { ifAbsent } : { ifMatch }) };
+  const condition = { ttl, owner: options.owner, ...(ifMatch === undefined ? { ifAbsent } : { ifMatch }) };
   const store = storeOf(options, type ?? contentType);
   const receipt = await writing(() => store.put(checked, bytes, condition));
   if (options.output === 'json') await writeJson(receipt);
@@ -61,10 +61,11 @@ export async function put(
 }
 
 export function checkType(type: string | undefined): void {
-  if (type !== undefined && !mediaType.test(type)) throw new UsageError(`--type '${type}' is no media type`);
+  if (type !== undefined && !mediaType.test(type))
+    throw new UsageError(`--content-type '${type}' is not a valid media type`);
 }
 
-export async function rm(key: string, options: RmCommandOptions): Promise<Ending> {
+async function rm(key: string, options: RmCommandOptions): Promise<Ending> {
   const { ifMatch } = options;
   const checked = argumentText(key);
   if (options.recursive === true) return rmAll(checked, options);
@@ -116,4 +117,53 @@ export async function writing<Result>(write: () => Promise<Result>): Promise<Res
   } finally {
     process.off('SIGINT', interrupted);
   }
+}
+
+/** Registers `get`, `put` and `rm`. */
+export function addKeyCommands(program: Command, run: Run): void {
+  const ifMatchHelp = 'succeed only if the key has this version, as printed by `get -o json`';
+  program
+    .command('get')
+    .description('print the value of a key, byte for byte')
+    .argument('<KEY>', sharedHelp.key)
+    .option(
+      '--at-version <VERSION>',
+      'print the value of this version, as listed by `history` (default: the latest)',
+    )
+    .action((key: string, _options, command: Command) =>
+      run(false, () => get(key, command.optsWithGlobals<GetCommandOptions>())),
+    );
+  program
+    .command('put')
+    .alias('set')
+    .description('set the value of a key')
+    .argument('<KEY>', sharedHelp.key)
+    .argument('[VALUE]', sharedHelp.value)
+    .addOption(new Option('--if-absent', 'succeed only if the key does not exist').conflicts('ifMatch'))
+    .option('--if-match <VERSION>', ifMatchHelp)
+    .option(
+      '--ttl <TIME>',
+      'time to live, such as 30m; "keep" preserves the current expiry time (default: no expiry)',
+      (text) => (text === 'keep' ? text : parseDuration(text)),
+    )
+    .addOption(
+      new Option(
+        '--owner <KEY>',
+        'delete the key when this owner key expires or is deleted; both need the same {tag}',
+      ).conflicts('ttl'),
+    )
+    .option('--content-type <TYPE>', sharedHelp.contentType)
+    .action((key: string, value: string | undefined, _options, command: Command) =>
+      run(true, () => put(key, value, command.optsWithGlobals<PutCommandOptions>())),
+    );
+  program
+    .command('rm')
+    .alias('del')
+    .description('delete a key, or all keys with a prefix')
+    .argument('<KEY>', sharedHelp.key)
+    .addOption(new Option('--if-match <VERSION>', ifMatchHelp).conflicts('recursive'))
+    .option('-r, --recursive', 'delete all keys with the prefix KEY, and print their number')
+    .action((key: string, _options, command: Command) =>
+      run(true, () => rm(key, command.optsWithGlobals<RmCommandOptions>())),
+    );
 }

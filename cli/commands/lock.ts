@@ -1,18 +1,22 @@
 /** The `lock` command: runs a command while holding a distributed lock. */
 import { hostname } from 'node:os';
+import { Option } from 'commander';
+import type { Command } from 'commander';
 import { withLock } from '../../client/index.js';
 import { runCommand } from '../subprocess.js';
 import { storeOf } from '../connection/connection-options.js';
 import type { StoreOptions } from '../connection/connection-options.js';
 import { argumentText } from '../value-input.js';
+import { parseDuration } from './definition.js';
+import type { Run } from './definition.js';
 
-export interface LockOptions extends StoreOptions {
+interface LockOptions extends StoreOptions {
   /** TTL of the lock, in milliseconds. */
   ttl: number;
 }
 
 /** Runs `command` under the lock and resolves to its exit code. */
-export async function lock(key: string, command: readonly string[], options: LockOptions): Promise<number> {
+async function lock(key: string, command: readonly string[], options: LockOptions): Promise<number> {
   const settings = {
     ttl: options.ttl / 1_000,
     waitMs: options.timeout,
@@ -29,4 +33,21 @@ export async function lock(key: string, command: readonly string[], options: Loc
     settings,
   );
   return code;
+}
+
+/** Registers `lock`. */
+export function addLockCommand(program: Command, run: Run): void {
+  program
+    .command('lock')
+    .description('run a command while holding a distributed lock, and exit with its exit code')
+    .argument('<KEY>', 'key of the lock; --timeout limits the wait for it')
+    .argument('<COMMAND...>', 'command to run, after --; receives a fencing token in KVORUM_LOCK_TOKEN')
+    .addOption(
+      new Option('--ttl <TIME>', 'time until the lock expires if this host dies')
+        .argParser(parseDuration)
+        .default(15_000, '15s'),
+    )
+    .action((key: string, words: string[], _options, command: Command) =>
+      run(true, () => lock(key, words, command.optsWithGlobals<LockOptions>())),
+    );
 }

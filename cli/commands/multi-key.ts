@@ -1,6 +1,8 @@
 /** The `ls`, `incr` and `txn` commands. */
 import { isUtf8 } from 'node:buffer';
 import { buffer } from 'node:stream/consumers';
+import { InvalidArgumentError } from 'commander';
+import type { Command } from 'commander';
 import { ask, storeOf as partsOf } from '../../client/json-call.js';
 import { increment, listKeys } from '../../client/index.js';
 import { UsageError } from '../exit-codes.js';
@@ -10,14 +12,16 @@ import { patiently, writeData, writeJson } from '../output.js';
 import { storeOf } from '../connection/connection-options.js';
 import type { StoreOptions } from '../connection/connection-options.js';
 import { argumentText } from '../value-input.js';
+import { parseDuration, sharedHelp } from './definition.js';
+import type { Run } from './definition.js';
 
-export interface LsOptions extends StoreOptions {
+interface LsOptions extends StoreOptions {
   recursive?: true;
   long?: true;
   reverse?: true;
 }
 
-export interface IncrOptions extends StoreOptions {
+interface IncrOptions extends StoreOptions {
   min?: number;
   max?: number;
   /** TTL of a newly created counter, in milliseconds. */
@@ -25,7 +29,7 @@ export interface IncrOptions extends StoreOptions {
 }
 
 /** Prints keys as they arrive, because there may be millions. */
-export async function ls(prefix: string, options: LsOptions): Promise<Ending> {
+async function ls(prefix: string, options: LsOptions): Promise<Ending> {
   const { output, recursive = false, long = false, reverse } = options;
   const delimiter = recursive ? undefined : '/';
   for await (const row of listKeys(storeOf(options), { prefix: argumentText(prefix), delimiter, reverse })) {
@@ -36,7 +40,7 @@ export async function ls(prefix: string, options: LsOptions): Promise<Ending> {
   return 'done';
 }
 
-export async function incr(key: string, by: number, options: IncrOptions): Promise<Ending> {
+async function incr(key: string, by: number, options: IncrOptions): Promise<Ending> {
   const { min, max, output } = options;
   const ttl = options.ttl === undefined ? undefined : options.ttl / 1_000;
   const checked = argumentText(key);
@@ -47,7 +51,7 @@ export async function incr(key: string, by: number, options: IncrOptions): Promi
 }
 
 /** Sends the JSON in `file` to `/v1/txn` and prints the response. */
-export async function txn(file: string, options: StoreOptions): Promise<Ending> {
+async function txn(file: string, options: StoreOptions): Promise<Ending> {
   const content = jsonIn(await contentOf(file), file);
   const call = { method: 'POST', target: '/v1/txn', content, field: 'rows' } as const;
   await writeJson(await patiently(() => ask<object>(partsOf(storeOf(options)), call)));
@@ -68,4 +72,47 @@ function jsonIn(source: string, file: string): object {
     // Invalid JSON is reported below.
   }
   throw new UsageError(`${file} is no JSON object such as {"if":[…],"do":[…],"read":[…]}`);
+}
+
+/** Registers `ls`, `incr` and `txn`. */
+export function addMultiKeyCommands(program: Command, run: Run): void {
+  program
+    .command('ls')
+    .alias('keys')
+    .description('list keys, grouped by "/" like directories')
+    .argument('[PREFIX]', sharedHelp.prefix, '')
+    .option('-r, --recursive', 'list all keys with the prefix, without grouping')
+    .option('-l, --long', 'also print versions')
+    .option('--reverse', 'list in descending order')
+    .action((prefix: string, _options, command: Command) =>
+      run(false, () => ls(prefix, command.optsWithGlobals<LsOptions>())),
+    );
+  program
+    .command('incr')
+    .description('atomically increment a counter, and print its new value')
+    .argument('<KEY>', 'key of the counter; a missing key counts as 0')
+    .argument('[BY]', 'integer to add; put -- before a negative one', parseSignedInteger, 1)
+    .option('--min <N>', 'fail if the result would be less than N', parseSignedInteger)
+    .option('--max <N>', 'fail if the result would be greater than N', parseSignedInteger)
+    .option(
+      '--ttl <TIME>',
+      'time to live if the counter is created, such as 60s (default: no expiry)',
+      parseDuration,
+    )
+    .action((key: string, by: number, _options, command: Command) =>
+      run(true, () => incr(key, by, command.optsWithGlobals<IncrOptions>())),
+    );
+  program
+    .command('txn')
+    .description('run an atomic transaction on keys with the same {tag}')
+    .argument('<FILE>', 'JSON file with the request body of /v1/txn, or - for stdin')
+    .action((file: string, _options, command: Command) =>
+      run(true, () => txn(file, command.optsWithGlobals<StoreOptions>())),
+    );
+}
+
+function parseSignedInteger(text: string): number {
+  const number = /^-?\d+$/.test(text) ? Number(text) : NaN;
+  if (Number.isSafeInteger(number)) return number;
+  throw new InvalidArgumentError('Expected an integer.');
 }

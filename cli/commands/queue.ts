@@ -1,5 +1,5 @@
-/** The queue commands: `append`, `work`, `dead-letters` and `redrive`. */
-import { InvalidArgumentError, Option } from 'commander';
+/** The queue commands: `enqueue`, `consume`, `dead-letters` and `redrive`. */
+import { Option } from 'commander';
 import type { Command } from 'commander';
 import * as client from '../../client/index.js';
 import { runCommand } from '../subprocess.js';
@@ -7,19 +7,20 @@ import { UsageError } from '../exit-codes.js';
 import type { Ending } from '../exit-codes.js';
 import { checkType, jsonOf, writing } from './keys.js';
 import { say, writeData, writeJson } from '../output.js';
-import type { Run } from '../root-command.js';
+import { integerUpTo, parseDuration, sharedHelp } from './definition.js';
+import type { Run } from './definition.js';
 import { storeOf } from '../connection/connection-options.js';
 import type { StoreOptions } from '../connection/connection-options.js';
 import { argumentText, readValue } from '../value-input.js';
 
-interface AppendOptions extends StoreOptions {
-  type?: string;
+interface EnqueueOptions extends StoreOptions {
+  contentType?: string;
   /** In milliseconds. */
   delay?: number;
 }
 
 /** All times are in milliseconds. */
-interface WorkOptions extends StoreOptions {
+interface ConsumeOptions extends StoreOptions {
   ttl: number;
   maxAttempts?: number;
   retryAfter?: number;
@@ -30,45 +31,53 @@ interface WorkOptions extends StoreOptions {
 const defaultClaimMs = 30_000;
 const queueText = 'key prefix of the queue; must contain a {tag}, as in {jobs}/';
 
-/** Registers the queue commands. `timeOf` parses a duration into milliseconds. */
-export function addQueueCommands(program: Command, run: Run, timeOf: (text: string) => number): void {
+/** Registers the queue commands. */
+export function addQueueCommands(program: Command, run: Run): void {
   program
-    .command('append')
+    .command('enqueue')
     .description('add a job to the end of a queue, and print its key')
     .argument('<QUEUE>', queueText)
-    .argument('[VALUE]', 'the job, - for stdin, or @FILE (default: stdin)')
-    .option('--type <TYPE>', 'media type to store with the job (default: text for VALUE, else bytes)')
-    .option('--delay <TIME>', 'time before the job can be claimed, such as 10m', timeOf)
+    .argument('[VALUE]', sharedHelp.value)
+    .option('--content-type <TYPE>', sharedHelp.contentType)
+    .option(
+      '--delay <TIME>',
+      'time before the job can be claimed, such as 10m (default: none)',
+      parseDuration,
+    )
     .action((queue: string, value: string | undefined, _options, command: Command) =>
-      run(true, () => append(queue, value, command.optsWithGlobals<AppendOptions>())),
+      run(true, () => enqueue(queue, value, command.optsWithGlobals<EnqueueOptions>())),
     );
   program
-    .command('work')
+    .command('consume')
     .description('run a command for each job of a queue, oldest first')
     .argument('<QUEUE>', queueText)
     .argument(
       '<COMMAND...>',
-      'after --; gets the job on stdin, KVORUM_KEY, KVORUM_VERSION and KVORUM_ATTEMPT',
+      'command to run, after --; receives the job on stdin, and KVORUM_KEY, KVORUM_VERSION and KVORUM_ATTEMPT',
     )
     .addOption(
       new Option('--ttl <TIME>', 'time until a job is delivered again if this host dies')
-        .argParser(timeOf)
+        .argParser(parseDuration)
         .default(defaultClaimMs, '30s'),
     )
     .option(
       '--max-attempts <N>',
       'attempts before a job is dead-lettered; 0 for no limit (default: 5)',
-      countOf,
+      integerUpTo(999_999),
     )
-    .option('--retry-after <TIME>', 'delay before the first retry; doubles each time (default: 1s)', timeOf)
-    .option('--max-retry-after <TIME>', 'maximum delay before a retry (default: 15m)', timeOf)
+    .option(
+      '--retry-after <TIME>',
+      'delay before the first retry; doubles each time (default: 1s)',
+      parseDuration,
+    )
+    .option('--max-retry-after <TIME>', 'maximum delay before a retry (default: 15m)', parseDuration)
     .option('--until-empty', 'exit when no jobs are left; the exit code is 1 if jobs failed')
     .action((queue: string, words: string[], _options, command: Command) =>
-      run(true, () => work(queue, words, command.optsWithGlobals<WorkOptions>())),
+      run(true, () => consume(queue, words, command.optsWithGlobals<ConsumeOptions>())),
     );
   program
     .command('dead-letters')
-    .description('list the keys of the jobs that have used up their attempts; -o json adds their values')
+    .description('list the keys of dead-lettered jobs; -o json adds their values')
     .argument('<QUEUE>', queueText)
     .action((queue: string, _options, command: Command) =>
       run(false, () => listDeadLetters(queue, command.optsWithGlobals<StoreOptions>())),
@@ -77,26 +86,21 @@ export function addQueueCommands(program: Command, run: Run, timeOf: (text: stri
     .command('redrive')
     .description('move dead-lettered jobs back to their queue')
     .argument('<QUEUE>', queueText)
-    .argument('[KEY]', 'one key from `dead-letters` (default: all)')
+    .argument('[KEY]', 'key of the job, as listed by `dead-letters` (default: all)')
     .action((queue: string, key: string | undefined, _options, command: Command) =>
       run(true, () => redrive(queue, key, command.optsWithGlobals<StoreOptions>())),
     );
-}
-
-function countOf(text: string): number {
-  if (/^\d{1,6}$/.test(text)) return Number(text);
-  throw new InvalidArgumentError('Expected an integer from 0 to 999999.');
 }
 
 function seconds(ms: number | undefined): number | undefined {
   return ms === undefined ? undefined : ms / 1_000;
 }
 
-async function append(queue: string, source: string | undefined, options: AppendOptions): Promise<Ending> {
-  checkType(options.type);
+async function enqueue(queue: string, source: string | undefined, options: EnqueueOptions): Promise<Ending> {
+  checkType(options.contentType);
   const checked = argumentText(queue);
   const { bytes, contentType } = await readValue(source);
-  const store = storeOf(options, options.type ?? contentType);
+  const store = storeOf(options, options.contentType ?? contentType);
   const receipt = await writing(() =>
     client.enqueue(store, checked, bytes, { delay: seconds(options.delay) }),
   );
@@ -109,7 +113,7 @@ async function append(queue: string, source: string | undefined, options: Append
  * Runs until the CLI receives a signal, which is forwarded to the command. With `--until-empty`, it also
  * exits when the queue is empty or the cluster is unreachable.
  */
-async function work(queue: string, command: readonly string[], options: WorkOptions): Promise<Ending> {
+async function consume(queue: string, command: readonly string[], options: ConsumeOptions): Promise<Ending> {
   const store = storeOf(options);
   const stopping = new AbortController();
   let told: NodeJS.Signals | undefined;

@@ -3,6 +3,8 @@
  * Keys that are already restored are skipped, so rerunning the command resumes it.
  */
 import { tmpdir } from 'node:os';
+import { Option } from 'commander';
+import type { Command } from 'commander';
 import type { BatchResult, KeyRestoreTotals } from '../../backup/index.js';
 import { importKeys, KvorumError, UnknownOutcomeError } from '../../client/index.js';
 import type { ImportResult } from '../../client/index.js';
@@ -18,19 +20,21 @@ import { longPatience } from '../connection/bulk-timeout.js';
 import { storeOf } from '../connection/connection-options.js';
 import type { StoreOptions } from '../connection/connection-options.js';
 import { argumentText } from '../value-input.js';
+import { parseTimestamp, sharedHelp } from './definition.js';
+import type { Run } from './definition.js';
 
-export interface RestoreKeysOptions extends StoreOptions {
+interface RestoreKeysOptions extends StoreOptions {
   from?: string;
   /** Recovery target time, in Unix milliseconds. */
   at?: number;
   backup?: string;
-  store?: string;
-  existing: 'keep' | 'replace';
+  sourceCluster?: string;
+  onConflict: 'skip' | 'overwrite';
   backupIdentity?: string;
   dryRun?: true;
 }
 
-export async function restoreKeys(prefix: string | undefined, options: RestoreKeysOptions): Promise<Ending> {
+async function restoreKeys(prefix: string | undefined, options: RestoreKeysOptions): Promise<Ending> {
   if (prefix === undefined)
     throw new UsageError(
       `which keys? kvorum restore users/ brings back those that begin so, '' all; --data-dir makes a new store`,
@@ -40,7 +44,7 @@ export async function restoreKeys(prefix: string | undefined, options: RestoreKe
   if (exposed !== '') throw new UsageError(exposed);
   passIdentityOn(options.backupIdentity ?? '');
   const from = options.from ?? (await placeOf(options));
-  const { at: atMs = null, backup = '', store = '', existing, dryRun, output } = options;
+  const { at: atMs = null, backup = '', sourceCluster: store = '', onConflict, dryRun, output } = options;
   const into = storeOf(options);
   const defaultStore = store === '' ? await runningClusterId(options) : '';
   const selection = { target: from, store, defaultStore, backup, atMs, prefix: argumentText(prefix) };
@@ -62,7 +66,6 @@ export async function restoreKeys(prefix: string | undefined, options: RestoreKe
     const totals = await library.restoreKeys(source.parts(), {
       async write(rows) {
         const lines = rows.map((row) => `${JSON.stringify(row)}\n`);
-        const onConflict = existing === 'keep' ? 'skip' : 'overwrite';
         return toBatchResult(await importKeys(into, lines, { partial: true, onConflict, dryRun, timeoutMs }));
       },
       onProgress({ counts }, done) {
@@ -126,11 +129,11 @@ function printSummary(
   prefix: string,
   options: RestoreKeysOptions,
 ): Ending {
-  const { dryRun = false, existing } = options;
+  const { dryRun = false, onConflict } = options;
   const changed = [...samples.created, ...samples.replaced];
   const texts = restoredTexts(counts, { changed, kept: samples.kept }, dryRun);
   for (const text of texts) say(text);
-  if (counts.kept > 0 && existing === 'keep') say('--existing replace gives them the old value');
+  if (counts.kept > 0 && onConflict === 'skip') say('--on-conflict overwrite gives them the old value');
   if (texts.length > 0) return 'done';
   say(`it has no key that begins with ${JSON.stringify(prefix)}: --at TIME takes an older backup`);
   return 'no';
@@ -140,4 +143,40 @@ function showProgress(done: number, partitions: number): void {
   if (!process.stderr.isTTY) return;
   const isOver = done === partitions;
   process.stderr.write(`\r\u001b[K${isOver ? '' : `kvorum: ${done} of ${partitions} partitions`}`);
+}
+
+const fullRestoreHelp = `
+To restore a whole backup into a new local cluster:
+  kvorum restore --from TARGET --data-dir NEW-DIR
+    --workers <N>               number of workers (default: 4)
+    --replication-factor <N>    number of replicas per partition (default: one per worker, up to 3)`;
+
+/** Registers `restore`. With `--data-dir`, `main.ts` passes the command to the launcher instead. */
+export function addRestoreCommand(program: Command, run: Run): void {
+  program
+    .command('restore')
+    .description('restore keys from a backup; with --data-dir, restore a whole cluster')
+    .argument('[PREFIX]', "prefix of the keys to restore; '' for all keys")
+    .option(
+      '--from <TARGET>',
+      "backup target: a directory or s3://BUCKET/PREFIX (default: the cluster's --backup-target)",
+    )
+    .option('--dry-run', 'report the changes without applying them')
+    .addOption(
+      new Option('--on-conflict <ACTION>', 'action for keys that exist with a different value')
+        .choices(['skip', 'overwrite'])
+        .default('skip'),
+    )
+    .option(
+      '--at <TIMESTAMP>',
+      'point in time to restore, such as 2026-12-18T02:45Z (default: the latest backup)',
+      parseTimestamp,
+    )
+    .option('--backup <NAME>', 'backup to restore from, such as 2026-12-18T03-17-02Z')
+    .option('--source-cluster <ID>', sharedHelp.sourceCluster)
+    .option('--backup-identity <FILE>', sharedHelp.backupIdentity)
+    .addHelpText('after', fullRestoreHelp)
+    .action((prefix: string | undefined, _options, command: Command) =>
+      run(true, () => restoreKeys(prefix, command.optsWithGlobals<RestoreKeysOptions>())),
+    );
 }

@@ -1,4 +1,5 @@
 /** The `status` and `explain` commands, which report problems and suggest a next step for each. */
+import type { Command } from 'commander';
 import { KvorumError, UnavailableError } from '../../client/index.js';
 import type { AgentFetch } from '../connection/http-agent-fetch.js';
 import { usualController } from '../connection/controller-discovery.js';
@@ -19,10 +20,12 @@ import { endpointsOf, fetchOf, isUsualStore, urlOf } from '../connection/connect
 import type { StoreOptions } from '../connection/connection-options.js';
 import { argumentText } from '../value-input.js';
 import { readControllerView, readView } from '../connection/status-client.js';
+import { sharedHelp } from './definition.js';
+import type { Run } from './definition.js';
 
 const statusPath = '/v1/status';
 
-export async function status(options: ControllerOptions): Promise<Ending> {
+async function status(options: ControllerOptions): Promise<Ending> {
   const { view, findings: found, restarts } = await readStatus(options);
   const findings = [...found, ...(restarts === null ? [] : backupFindings(restarts, view))];
   if (options.output === 'json') {
@@ -90,7 +93,7 @@ async function readRestarts(
   }
 }
 
-export async function explain(key: string, options: StoreOptions): Promise<Ending> {
+async function explain(key: string, options: StoreOptions): Promise<Ending> {
   const target = `/v1/explain?key=${encodeURIComponent(argumentText(key))}`;
   const { place, timeout } = options;
   const { view } = await readView<ExplainView>(endpointsOf(options), target, timeout, fetchOf(options));
@@ -118,4 +121,22 @@ function textOf(findings: readonly Finding[]): string {
   return findings
     .map(({ fails, awaits, next }) => `\nfails:  ${fails}\nawaits: ${awaits}\nnext:   ${next}\n`)
     .join('');
+}
+
+/** Registers `status` and `explain`. */
+export function addStatusCommands(program: Command, run: Run): void {
+  program
+    .command('status')
+    .description('show the health of the cluster, and suggest a next step for each problem')
+    .option('--controller <URL>', 'URL of the controller (default: localhost:7400 for the local cluster)')
+    .action((_options, command: Command) =>
+      run(false, () => status(command.optsWithGlobals<ControllerOptions>())),
+    );
+  program
+    .command('explain')
+    .description('show the partition, replicas and availability of a key')
+    .argument('<KEY>', sharedHelp.key)
+    .action((key: string, _options, command: Command) =>
+      run(false, () => explain(key, command.optsWithGlobals<StoreOptions>())),
+    );
 }

@@ -2,6 +2,7 @@
  * The `ui` command: serves the status page and the data browser at one local URL, and opens it in a browser.
  */
 import { spawn } from 'node:child_process';
+import type { Command } from 'commander';
 import { AccessError } from '../../client/index.js';
 import { findController } from '../connection/controller-discovery.js';
 import type { ControllerOptions } from '../connection/controller-discovery.js';
@@ -11,14 +12,16 @@ import { say, writeData, writeJson } from '../output.js';
 import { PageProxy } from '../ui-proxy.js';
 import { endpointsOf, fetchOf, tokenOf } from '../connection/connection-options.js';
 import { ownFetch, readView } from '../connection/status-client.js';
+import { integerUpTo, sharedHelp } from './definition.js';
+import type { Run } from './definition.js';
 
-export interface UiOptions extends ControllerOptions {
+interface UiOptions extends ControllerOptions {
   port?: number;
   open: boolean;
 }
 
 /** Runs the proxy until the process is interrupted. */
-export async function ui(options: UiOptions): Promise<Ending> {
+async function ui(options: UiOptions): Promise<Ending> {
   const { place, timeout, port = 0 } = options;
   const workers = endpointsOf(options);
   const fetch = fetchOf(options) ?? ownFetch;
@@ -67,4 +70,15 @@ function openBrowser(address: string): void {
   const child = spawn(program, [...words, address], { detached: true, stdio: 'ignore' });
   child.on('error', () => undefined);
   child.unref();
+}
+
+/** Registers `ui`. */
+export function addUiCommand(program: Command, run: Run): void {
+  program
+    .command('ui')
+    .description('open the status page and the data browser through a local proxy')
+    .option('--controller <URL>', sharedHelp.controller)
+    .option('--port <N>', 'local port of the proxy (default: a free port)', integerUpTo(65_535))
+    .option('--no-open', 'print the URL without opening a browser')
+    .action((_options, command: Command) => run(false, () => ui(command.optsWithGlobals<UiOptions>())));
 }

@@ -1,4 +1,5 @@
 /** The `watch` command: prints committed changes, syncs them to a directory, or runs a command for each. */
+import type { Command } from 'commander';
 import { watch as changesOf } from '../../client/index.js';
 import type { Change } from '../../client/index.js';
 import { runCommand } from '../subprocess.js';
@@ -9,9 +10,10 @@ import { say, writeData, writeJson } from '../output.js';
 import { storeOf } from '../connection/connection-options.js';
 import type { StoreOptions } from '../connection/connection-options.js';
 import { argumentText } from '../value-input.js';
+import type { Run } from './definition.js';
 
-export interface WatchCommandOptions extends StoreOptions {
-  into?: string;
+interface WatchCommandOptions extends StoreOptions {
+  syncDir?: string;
   initial?: true;
 }
 
@@ -20,13 +22,13 @@ const patienceMs = 60_000;
 const shownMax = 100;
 
 /** Watches until the process receives a signal or the cluster stays unreachable past the timeout. */
-export async function watch(
+async function watch(
   prefix: string,
   command: readonly string[],
   options: WatchCommandOptions,
 ): Promise<Ending> {
-  const { into, output } = options;
-  const folder = into === undefined ? undefined : await KeptFolder.open(into, prefix);
+  const { syncDir, output } = options;
+  const folder = syncDir === undefined ? undefined : await KeptFolder.open(syncDir, prefix);
   const wanted = { prefix: argumentText(prefix), initial: folder !== undefined || options.initial === true };
   const timeoutMs = Math.max(patienceMs, options.timeout);
   let isLive = !wanted.initial;
@@ -69,4 +71,21 @@ async function run(command: readonly string[], change: Change<Uint8Array>): Prom
   // A signal such as Ctrl-C stops the watch as well as the command.
   if (told !== undefined) process.kill(process.pid, told);
   if (code !== 0) say(`${command[0]} ended with ${code}`);
+}
+
+/** Registers `watch`. */
+export function addWatchCommand(program: Command, run: Run): void {
+  program
+    .command('watch')
+    .description('print changes, sync them to a directory, or run a command for each')
+    .argument('<PREFIX>', "key prefix; '' for all keys")
+    .argument(
+      '[COMMAND...]',
+      'command to run, after --; receives KVORUM_CHANGE, KVORUM_KEY and KVORUM_VERSION',
+    )
+    .option('--initial', 'report the existing keys first')
+    .option('--sync-dir <DIR>', 'mirror the keys to a dedicated directory, one file per key')
+    .action((prefix: string, words: string[], _options, command: Command) =>
+      run(false, () => watch(prefix, words, command.optsWithGlobals<WatchCommandOptions>())),
+    );
 }

@@ -17,18 +17,15 @@ interface KubeOptions extends PlaceOptions, StoreOptions {
 
 const refinements = ['context', 'namespace', 'cluster'] as const;
 /** Commands that skip cluster discovery. */
-const localCommands = new Set(['start', 'restore', 'completion', completionQuestion]);
+const localCommands = new Set(['start', 'unquarantine', 'restore', 'completion', completionQuestion]);
 
 export function addKubeOptions(program: Command): void {
-  const kube = new Option(
-    '--kube',
-    'the store in the current namespace of Kubernetes, as kubectl kvorum does',
-  );
+  const kube = new Option('--kube', 'connect to a cluster in Kubernetes; implied by `kubectl kvorum`');
   program
     .addOption(kube.conflicts('endpoint'))
-    .option('--context <NAME>', 'another context of the kubeconfig')
-    .option('-n, --namespace <NAME>', 'another namespace')
-    .option('--cluster <NAME>', 'which KvorumCluster, where a namespace has several')
+    .option('--context <NAME>', 'kubeconfig context (default: the current context)')
+    .option('-n, --namespace <NAME>', 'Kubernetes namespace (default: that of the context)')
+    .option('--cluster <NAME>', 'name of the KvorumCluster, if the namespace has several')
     .hook('preAction', async (_program, command) => {
       const options = command.optsWithGlobals<KubeOptions>();
       const alone = refinements.find((name) => options[name] !== undefined);

@@ -10,7 +10,7 @@ spec:
     - name: config
       image: registry.example/kvorum:0.2.0
       restartPolicy: Always
-      command: [kvorum, watch, config/, --into, /config, --, touch, /tmp/all-there]
+      command: [kvorum, watch, config/, --sync-dir, /config, --, touch, /tmp/all-there]
       env:
         - { name: KVORUM_URL, value: http://kv }
       startupProbe:

@@ -15,16 +15,20 @@ import { createClaimServer } from '../../backup/targets/pvc-server.js';
 import { FolderTarget } from '../../backup/targets/directory-target.js';
 
 const settings = {
-  folder: text({ description: 'that it hands out', default: '/backups', placeholder: 'DIR' }),
+  folder: text({
+    description: 'directory at which the volume is mounted',
+    default: '/backups',
+    placeholder: 'DIR',
+  }),
   host: text({ description: 'address to listen on', default: '::', placeholder: 'HOST' }),
-  port: integer({ description: 'port for the workers', default: 7_410, range: { min: 0, max: 65_535 } }),
+  port: integer({ description: 'HTTP port for the workers', default: 7_410, range: { min: 0, max: 65_535 } }),
   ...keySettings,
   ...logSettings,
 };
 
 const program = {
   name: 'kvorum-volume',
-  description: 'Hands a volume out to the workers of a cluster, which keep their backups in it.',
+  description: 'Serves a volume to the workers of a cluster as their backup target.',
 };
 
 const lingerMs = 8_000;

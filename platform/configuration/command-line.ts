@@ -34,6 +34,7 @@ export function parseCommandLine(
     .description(program.description)
     .allowExcessArguments(false)
     .exitOverride()
+    .configureHelp({ minWidthToWrap: 30 })
     .configureOutput({ writeOut: (text) => (printed += text), writeErr: () => undefined })
     .helpOption('-h, --help', 'show this help');
   if (program.version !== undefined) command.version(program.version, '--version', 'show the version');

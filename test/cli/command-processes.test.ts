@@ -1,4 +1,4 @@
-/** `kvorum lock` and `kvorum work` stop all processes of their command. The cluster is an in-memory store. */
+/** `kvorum lock` and `kvorum consume` stop all processes of their command. The cluster is an in-memory store. */
 import { spawn, spawnSync } from 'node:child_process';
 import type { ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
@@ -106,9 +106,9 @@ describe('no process of the command outlives the lock', () => {
   });
 });
 
-it('`work` stops the processes of a job on SIGTERM, and does not count the attempt', async () => {
+it('`consume` stops the processes of a job on SIGTERM, and does not count the attempt', async () => {
   await enqueue(kv, '{jobs}/', 'job');
-  const consumer = cli('work', '{jobs}/', '--', 'sh', '-c', 'sh loop job; true');
+  const consumer = cli('consume', '{jobs}/', '--', 'sh', '-c', 'sh loop job; true');
   const pid = await pidOf('job');
   consumer.kill('SIGTERM');
   expect(await once(consumer, 'exit')).toEqual([null, 'SIGTERM']);

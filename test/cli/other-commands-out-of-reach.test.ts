@@ -36,7 +36,7 @@ interface Asking {
 
 const away: Place[] = ['nobody', 'no quorum', 'breaks off'];
 const commands: Asking[] = [
-  { words: ['get', 'key', '--at', '1-1'], unsure: 3 },
+  { words: ['get', 'key', '--at-version', '1-1'], unsure: 3 },
   { words: ['rm', '-r', 'prefix'], unsure: 5 },
   { words: ['ls'], unsure: 3 },
   { words: ['export'], unsure: 3 },
@@ -47,9 +47,9 @@ const commands: Asking[] = [
   { words: ['incr', 'key'], unsure: 5 },
   { words: ['txn', transaction], unsure: 5 },
   { words: ['lock', 'key', '--', 'false'], unsure: 5 },
-  { words: ['append', '{queue}/', 'job'], unsure: 5 },
-  { words: ['work', '{queue}/', '--until-empty', '--', 'false'], unsure: 5 },
-  { words: ['work', '{queue}/', '--', 'false'], unsure: 5, goesOn: [...away, 'no store'] },
+  { words: ['enqueue', '{queue}/', 'job'], unsure: 5 },
+  { words: ['consume', '{queue}/', '--until-empty', '--', 'false'], unsure: 5 },
+  { words: ['consume', '{queue}/', '--', 'false'], unsure: 5, goesOn: [...away, 'no store'] },
   { words: ['dead-letters', '{queue}/'], unsure: 3 },
   { words: ['redrive', '{queue}/'], unsure: 3 },
   { words: ['watch', 'prefix'], unsure: 3, goesOn: away },
@@ -107,7 +107,7 @@ it('every command exits with the code for its failure and prints nothing to stdo
   expect(stdout).toBe('');
 });
 
-it('`work --until-empty` exits with 5 if the cluster becomes unavailable after a job', async () => {
+it('`consume --until-empty` exits with 5 if the cluster becomes unavailable after a job', async () => {
   const store = new MemoryStore();
   await enqueue(connect('http://store', { fetch: store.fetch }), '{queue}/', 'job');
   let isDone = false;
@@ -134,7 +134,7 @@ it('`work --until-empty` exits with 5 if the cluster becomes unavailable after a
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
   closers.push(() => server.close().closeAllConnections());
   const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
-  const line = ['work', '{queue}/', '--until-empty', '--endpoint', url, '--timeout', '1s', '--', 'true'];
+  const line = ['consume', '{queue}/', '--until-empty', '--endpoint', url, '--timeout', '1s', '--', 'true'];
   expect((await codesOf([line])).codes).toEqual([5]);
   expect(isDone).toBe(true);
 });

@@ -18,7 +18,7 @@ describe('kvorum', () => {
       const script = `${stdout.toString()}\n${type}\n_kvorum\necho "\${COMPREPLY[*]}"`;
       return spawnSync('bash', ['-c', script], { encoding: 'utf8' }).stdout.trim();
     };
-    expect(completed('kvorum', 'st')).toBe('status start');
+    expect(completed('kvorum', 'st')).toBe('start status');
     expect(completed('kvorum', 'set', 'key', '--if')).toBe('--if-absent --if-match');
     expect(completed('kvorum', 'start', '--work')).toBe('--workers');
   });
@@ -48,6 +48,11 @@ describe('kvorum', () => {
       store.close().closeAllConnections();
       rmSync(folder, { recursive: true, force: true });
     }
+  });
+
+  it('`unquarantine` exits with 2 if the directory has no quarantined data', async () => {
+    const { code, stderr } = await kvorum(['unquarantine', import.meta.dirname, '7']);
+    expect({ code, stderr }).toEqual({ code: 2, stderr: expect.stringContaining('number 7') });
   });
 
   it('`start` runs the same launcher as `npm start`, with the same options', async () => {

@@ -94,7 +94,7 @@ describe('kvorum', () => {
     expect(await typeOf('typed')).toBe('text/plain; charset=utf-8');
     await run(['put', 'typed', '-'], { input: 'bytes' });
     expect(await typeOf('typed')).toBe('application/octet-stream');
-    await run(['put', 'typed', '{}', '--type', 'application/json']);
+    await run(['put', 'typed', '{}', '--content-type', 'application/json']);
     expect(await typeOf('typed')).toBe('application/json');
   });
 
@@ -156,24 +156,32 @@ describe('kvorum', () => {
   it('runs a command for each job in a queue and retries failed jobs', async () => {
     const jobs = ['a', 'b'];
     for (const job of jobs)
-      expect((await run(['append', '{cli}/', job])).stdout.toString()).toMatch(/^\{cli\}\/\d{16}\.\w+\n$/);
+      expect((await run(['enqueue', '{cli}/', job])).stdout.toString()).toMatch(/^\{cli\}\/\d{16}\.\w+\n$/);
     const log = path.join(folder, 'jobs');
     const script = `job=$(cat); echo "$job $KVORUM_KEY" >> ${log}; test $job != a || test $(grep -c ^a ${log}) = 2`;
     const command = ['--', 'sh', '-c', script];
-    expect(await codeOf('work', '{cli}/', '--until-empty', ...command)).toBe(0);
+    expect(await codeOf('consume', '{cli}/', '--until-empty', ...command)).toBe(0);
     expect((await run(['ls', '{cli}/'])).stdout).toHaveLength(0);
     const lines = readFileSync(log, 'utf8').trim().split('\n');
     expect(lines.map((line) => line[0])).toEqual(['a', 'b', 'a']);
-    expect(await codeOf('append', 'cli/', 'x')).toBe(2);
-    await run(['append', '{cli}/', 'x']);
-    expect(await codeOf('work', '{cli}/', '--', 'no-such-command')).toBe(2);
+    expect(await codeOf('enqueue', 'cli/', 'x')).toBe(2);
+    await run(['enqueue', '{cli}/', 'x']);
+    expect(await codeOf('consume', '{cli}/', '--', 'no-such-command')).toBe(2);
     expect((await claim(store, '{cli}/'))?.attempt).toBe(1);
   });
 
   it('exits with 1 when jobs are dead-lettered, lists them and redrives them', async () => {
-    const key = (await run(['append', '{dlq}/', 'poison', '--delay', '300ms'])).stdout.toString().trim();
+    const key = (await run(['enqueue', '{dlq}/', 'poison', '--delay', '300ms'])).stdout.toString().trim();
     const options = ['--until-empty', '--max-attempts', '2', '--retry-after', '100ms'];
-    const worked = await run(['work', '{dlq}/', ...options, '--', 'sh', '-c', 'echo $KVORUM_ATTEMPT; false']);
+    const worked = await run([
+      'consume',
+      '{dlq}/',
+      ...options,
+      '--',
+      'sh',
+      '-c',
+      'echo $KVORUM_ATTEMPT; false',
+    ]);
     expect([worked.code, worked.stdout.toString()]).toEqual([1, '1\n2\n']);
     const listed = await run(['dead-letters', '{dlq}/', '-o', 'json']);
     expect(JSON.parse(listed.stdout.toString())).toMatchObject({ originalKey: key, value: 'poison' });
@@ -194,7 +202,7 @@ describe('kvorum', () => {
     await store.put('kept/../../outside', '1');
     let child: ChildProcess | undefined;
     const command = ['sh', '-c', `echo "$KVORUM_CHANGE $KVORUM_KEY" >> ${log}`];
-    const watching = run(['watch', 'kept/', '--into', kept, '--', ...command], {
+    const watching = run(['watch', 'kept/', '--sync-dir', kept, '--', ...command], {
       started: (started) => (child = started),
     });
     const changes = (count: number) =>
@@ -206,11 +214,11 @@ describe('kvorum', () => {
     expect(readFileSync(path.join(kept, 'a'), 'utf8')).toBe('1');
     await store.put('kept/b/c', '2');
     await store.delete('kept/a');
-    expect(await changes(3)).toEqual(['live ', 'put kept/b/c', 'delete kept/a']);
+    expect(await changes(3)).toEqual(['synced ', 'put kept/b/c', 'delete kept/a']);
     expect(readdirSync(kept, { recursive: true }).sort()).toEqual(['.kvorum-watch', 'b', 'b/c']);
     child?.kill('SIGINT');
     expect((await watching).code).toBe(130);
-    expect(await codeOf('watch', 'kept/', '--into', folder)).toBe(2);
+    expect(await codeOf('watch', 'kept/', '--sync-dir', folder)).toBe(2);
   });
 
   it('deletes all keys with a prefix, but rejects an empty prefix', async () => {
@@ -291,7 +299,7 @@ describe('kvorum', () => {
       ['put', 'refused', `@${folder}/nothing-there`],
       ['put', 'refused', '@/dev/zero'],
       ['put', 'refused', 'not UTF-8: \ufffd'],
-      ['put', 'refused', 'value', '--type', 'a\nb'],
+      ['put', 'refused', 'value', '--content-type', 'a\nb'],
       ['put', 'refused', 'value', '--if-absent', '--if-match', '1-1'],
       ['put', 'refused', 'value', '--token', 'secret'],
       ['put', 'refused', 'value', '--ttl', 'soon'],

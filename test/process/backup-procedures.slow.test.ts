@@ -179,7 +179,7 @@ const procedures: Record<LocalProcedure, () => Promise<void>> = {
     expect(await source.contents()).toEqual({ ...damaged, 'users/42': contents['users/42'] });
     await paste(restore, { time });
     expect(await source.contents()).toEqual({ ...contents, 'users/2': damaged['users/2'] });
-    const edit = (line: string) => `${line.replace(/--from \S+/, '')} ${inlineCode('--existing')}`;
+    const edit = (line: string) => `${line.replace(/--from \S+/, '')} ${inlineCode('--on-conflict')}`;
     await paste(restore, { time, edit });
     expect(await source.contents()).toEqual(contents);
   },

@@ -23,7 +23,7 @@ let keyFile: string;
 beforeAll(async () => {
   folder = await mkdtemp(path.join(tmpdir(), 'kvorum-backup-'));
   keyFile = path.join(folder, 'key.txt');
-  const { data } = await kvorum('backup-key');
+  const { data } = await kvorum('backup-keygen');
   await writeFile(keyFile, data);
   const [recipient = ''] = /age1\w+/.exec(data) ?? [];
   cluster = await ProcessCluster.start([
@@ -138,7 +138,7 @@ it('restores deleted keys without overwriting later writes', async () => {
   expect(await count()).toBe(1);
   expect(await restore()).toMatchObject(saying(`${all - 1} keys came back`));
   expect([await count(), await valueOf('row-1'), await valueOf('row-10')]).toEqual([all, 'new', 'value 10']);
-  expect(await restore('--existing', 'replace')).toMatchObject(saying('1 key got the old value'));
+  expect(await restore('--on-conflict', 'overwrite')).toMatchObject(saying('1 key got the old value'));
   expect(await valueOf('row-1')).toBe('value 1');
   const older = ['--at', '2020-01-01T00:00Z'];
   expect(await restore(...older)).toMatchObject({

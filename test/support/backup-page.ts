@@ -36,7 +36,7 @@ const classification = {
   testRestore: [/kvorum verify .*--restore/, 'test restore'],
   partitionFile: [/^gunzip /, 'inspection'],
   logFile: [/^sqlite3 log/, 'inspection'],
-  keyPair: [/kvorum backup-key/, 'encryption'],
+  keyPair: [/kvorum backup-keygen/, 'encryption'],
   encryptingStart: [/--backup-recipients /, 'encryption'],
   age: [/^age --decrypt /, 'manual decryption'],
   restoreObject: [/kind: KvorumRestore\n/, 'kubernetes'],

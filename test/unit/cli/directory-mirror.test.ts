@@ -1,4 +1,4 @@
-/** Tests the directory that `kvorum watch --into` keeps in sync, on a real file system. */
+/** Tests the directory that `kvorum watch --sync-dir` keeps in sync, on a real file system. */
 import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';

@@ -1,0 +1,52 @@
+/** Types, argument parsers and help texts that the command definitions share. */
+import { InvalidArgumentError } from 'commander';
+import { parseDurationMs, parseInteger, SettingError } from '../../platform/configuration/setting.js';
+import type { Ending } from '../exit-codes.js';
+
+/**
+ * Runs a command to completion. `isWrite` states whether an unexpected failure may have changed data. A
+ * numeric result is the exit code of a child process.
+ */
+export type Run = (isWrite: boolean, work: () => Promise<Ending | number>) => Promise<void>;
+
+/** Help texts of the arguments and options that several commands have. */
+export const sharedHelp = {
+  key: 'key, in UTF-8; at most 1,024 bytes',
+  prefix: 'key prefix; omit it to select all keys',
+  value: 'value, - to read stdin, or @FILE to read a file (default: stdin, if it is redirected)',
+  contentType:
+    'media type of the value (default: text/plain for a literal VALUE, otherwise application/octet-stream)',
+  controller: 'URL of the controller (default: the URL that the workers report)',
+  sourceCluster: 'ID of the cluster or timeline, if the backup target contains several',
+  backupIdentity: 'file with the age private key that decrypts backups',
+};
+
+/**
+ * Parses a duration into milliseconds. A unit is required, because bare numbers mean seconds for API TTLs but
+ * milliseconds for settings.
+ */
+export function parseDuration(text: string): number {
+  if (/^\d+$/.test(text)) throw new InvalidArgumentError(`It needs a unit: ${text}s or ${text}ms.`);
+  return asArgument(() => parseDurationMs(text, { min: 1, max: 2 ** 31 - 1 }));
+}
+
+/** Parses an ISO 8601 timestamp with a time zone into Unix milliseconds. */
+export function parseTimestamp(text: string): number {
+  const time = /T.*(Z|[+-]\d\d:\d\d)$/.test(text) ? Date.parse(text) : NaN;
+  if (!Number.isNaN(time)) return time;
+  throw new InvalidArgumentError('Expected a timestamp with a time zone, such as 2026-12-18T02:45Z.');
+}
+
+/** Returns a parser for integers from 0 to `max`. */
+export function integerUpTo(max: number): (text: string) => number {
+  return (text) => asArgument(() => parseInteger(text, { min: 0, max }));
+}
+
+function asArgument(parse: () => number): number {
+  try {
+    return parse();
+  } catch (error) {
+    if (error instanceof SettingError) throw new InvalidArgumentError(`It ${error.message}.`);
+    throw error;
+  }
+}

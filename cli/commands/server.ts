@@ -1,0 +1,43 @@
+/** The `start` and `unquarantine` commands, which need the server and therefore do not work in the npm package. */
+import { existsSync } from 'node:fs';
+import path from 'node:path';
+import type { Command } from 'commander';
+import { UsageError } from '../exit-codes.js';
+import { runCommand } from '../subprocess.js';
+import type { Run } from './definition.js';
+
+const unquarantineProgram = path.resolve(import.meta.dirname, '../../node/take-back.js');
+
+/** Registers `start` and `unquarantine`. */
+export function addServerCommands(program: Command, run: Run): void {
+  // `main.ts` passes `kvorum start` to the launcher. This action runs only if options precede the command.
+  program
+    .command('start')
+    .description('start a local cluster; see `kvorum start --help` for its options')
+    .allowExcessArguments()
+    .action(() =>
+      run(false, () =>
+        Promise.reject(new UsageError('start must be the first argument: kvorum start [OPTIONS]')),
+      ),
+    );
+  program
+    .command('unquarantine')
+    .description("return a worker's quarantined data to service; run it on the worker's host or in its pod")
+    .argument('<DIR>', "the worker's data directory, such as kvorum-data/worker-2, or /data in a pod")
+    .argument('[N]', 'number in the names of the quarantined files (default: the highest)')
+    .action((_directory, _number, _options, command: Command) => run(true, () => unquarantine(command)));
+}
+
+async function unquarantine(command: Command): Promise<number> {
+  const { kube, endpoint } = command.optsWithGlobals<{ kube?: true; endpoint?: string }>();
+  if (kube !== undefined || endpoint !== undefined)
+    throw new UsageError(
+      'unquarantine works on local files. For a pod, run: kubectl exec POD -- kvorum unquarantine /data',
+    );
+  if (!existsSync(unquarantineProgram))
+    throw new UsageError(
+      'this package does not include the server: use the container image or a clone of the repository',
+    );
+  return (await runCommand([process.execPath, unquarantineProgram, ...command.args], { environment: {} }))
+    .code;
+}

@@ -1,0 +1,63 @@
+/** The command and option names of release 0.2.0. They still work, print a warning, and are hidden from help. */
+import { Help, Option } from 'commander';
+import type { Command } from 'commander';
+import { say } from './output.js';
+
+interface DeprecatedName {
+  /** The current names of the affected commands. */
+  commands: readonly string[];
+  /** The deprecated option, or the deprecated command name if `option` is omitted. */
+  old: string;
+  /** The current option. */
+  option?: string;
+  /** The values that were renamed, from the old to the current spelling. */
+  values?: ReadonlyMap<string, string>;
+}
+
+const conflictValues = new Map([
+  ['keep', 'skip'],
+  ['replace', 'overwrite'],
+]);
+
+const deprecatedNames: readonly DeprecatedName[] = [
+  { commands: ['enqueue'], old: 'append' },
+  { commands: ['consume'], old: 'work' },
+  { commands: ['backup-keygen'], old: 'backup-key' },
+  { commands: ['get'], old: 'at', option: 'at-version' },
+  { commands: ['put', 'undo'], old: 'with', option: 'owner' },
+  { commands: ['put', 'enqueue'], old: 'type', option: 'content-type' },
+  { commands: ['watch'], old: 'into', option: 'sync-dir' },
+  { commands: ['history', 'undo', 'verify', 'restore'], old: 'store', option: 'source-cluster' },
+  { commands: ['restore'], old: 'existing', option: 'on-conflict', values: conflictValues },
+];
+
+/** Adds the deprecated names to the commands of `program`, which must already be registered. */
+export function addDeprecatedNames(program: Command): void {
+  for (const { commands, old, option, values } of deprecatedNames) {
+    for (const command of program.commands.filter((one) => commands.includes(one.name()))) {
+      if (option === undefined) {
+        command.alias(old).hook('preAction', () => {
+          if (program.args[0] === old) say(`warning: ${old} is deprecated; use ${command.name()}`);
+        });
+        continue;
+      }
+      command.addOption(new Option(`--${old} <VALUE>`).hideHelp()).on(`option:${old}`, (text: string) => {
+        say(`warning: --${old} is deprecated; use --${option}`);
+        // The event runs the parser of the current option and subjects the value to its conflict checks.
+        (command as Command & NodeJS.EventEmitter).emit(`option:${option}`, values?.get(text) ?? text);
+      });
+    }
+  }
+}
+
+/** Help settings that omit the deprecated command names, which commander would list as aliases. */
+export const withoutDeprecatedAliases = {
+  subcommandTerm: (command: Command) => withoutAlias(new Help().subcommandTerm(command)),
+  commandUsage: (command: Command) => withoutAlias(new Help().commandUsage(command)),
+};
+
+function withoutAlias(usage: string): string {
+  return usage.replace(/\|([\w-]+)/, (alias, name) =>
+    deprecatedNames.some(({ old }) => old === name) ? '' : alias,
+  );
+}
