@@ -26,13 +26,14 @@ const namedMax = 3;
 export function restoredTexts(keys: RestoredKeys, some: SomeKeys, isDryRun: boolean): string[] {
   const { created, replaced, equal, kept, ended, ownerless } = keys;
   const changed = suchAs(some.changed);
+  const would = isDryRun ? 'would be ' : '';
   const texts: [count: number, text: string][] = [
-    [created, `${isDryRun ? 'would come' : 'came'} back${changed}`],
-    [replaced, `${isDryRun ? 'would get' : 'got'} the old value${created === 0 ? changed : ''}`],
-    [equal, 'had that value already'],
-    [kept, `${isDryRun ? 'would keep' : 'kept'} another value${suchAs(some.kept)}`],
-    [ended, 'stayed away, since the time is over'],
-    [ownerless, 'stayed away, since what they end with is not there'],
+    [created, `${would}restored${changed}`],
+    [replaced, `${would}overwritten${created === 0 ? changed : ''}`],
+    [equal, 'unchanged'],
+    [kept, `${would}skipped (the current value differs)${suchAs(some.kept)}`],
+    [ended, `${would}skipped (expired)`],
+    [ownerless, `${would}skipped (the owner key does not exist)`],
   ];
   return texts.flatMap(([count, text]) =>
     count === 0 ? [] : `${count} ${count === 1 ? 'key' : 'keys'} ${text}`,

@@ -167,9 +167,9 @@ export class BackupRun {
     this.assign(now, facts);
     if (this.has('waiting') || this.has('asked') || this.publisher !== null) return;
     if (!this.has('archived') && !this.has('finished'))
-      return this.end('Failed', `No partition could be archived.${this.lastTrouble()}`, wallMs);
+      return this.end('Failed', `No partition could be backed up.${this.lastTrouble()}`, wallMs);
     if (this.has('missing'))
-      this.noMark ||= `${this.count('missing')} partitions could not be archived.${this.lastTrouble()}`;
+      this.noMark ||= `${this.count('missing')} partitions could not be backed up.${this.lastTrouble()}`;
     if (this.mark === null && this.noMark === '') return this.takeMark(now);
     if (!this.finishing) return this.finishParts(now);
     if (now - this.finishingSince >= finishMs && this.has('archived')) return this.giveUpLate(now);
@@ -249,7 +249,7 @@ export class BackupRun {
       state === 'archived' && worker !== null ? [{ partition, worker }] : [],
     );
     for (const { partition, worker } of late)
-      this.lost(partition, worker, now, `${worker} did not come up to the mark.`);
+      this.lost(partition, worker, now, `${worker} did not catch up to the recovery point.`);
   }
 
   private publish(wallMs: number, facts: SourceFacts): void {
@@ -349,7 +349,7 @@ export class BackupRun {
     if (this.isOver) return;
     // The manifest may or may not have been written. Another worker writes it again, which is safe.
     if (this.publisher === worker) this.publisher = null;
-    this.parts.forEach((_, partition) => this.lost(partition, worker, now, `${worker} was lost.`));
+    this.parts.forEach((_, partition) => this.lost(partition, worker, now, `${worker} disconnected.`));
   }
 
   private lost(partition: number, worker: WorkerId, now: number, reason: string): void {
@@ -403,11 +403,11 @@ export class BackupRun {
 
   private lateReason(): string {
     const open = this.parts.length - this.count('finished');
-    const what = `${open} of ${this.parts.length} partitions were open.`;
-    return `It was not done by its deadline: ${what}${this.lastTrouble()}`;
+    const what = `${open} of ${this.parts.length} partitions were incomplete.`;
+    return `The backup timed out: ${what}${this.lastTrouble()}`;
   }
 
   private lastTrouble(): string {
-    return this.reason === '' ? '' : ` The last trouble was: ${this.reason}`;
+    return this.reason === '' ? '' : ` Last error: ${this.reason}`;
   }
 }

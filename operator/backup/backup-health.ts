@@ -19,8 +19,10 @@ function stateOf(measured: BackupMeasurements, log: Measured['log'], wallMs: num
   const { lastGoodMs, failure, hasTarget, isKnown, lookFailure } = measured;
   const { restorable } = log;
   const newest =
-    lastGoodMs === 0 ? 'There is no good backup' : `The newest good backup is of ${timeText(lastGoodMs)}`;
-  if (failure !== '') return { state: 'failed', text: `The last backup has failed: ${failure} ${newest}` };
+    lastGoodMs === 0
+      ? 'There is no successful backup'
+      : `The latest successful backup is from ${timeText(lastGoodMs)}`;
+  if (failure !== '') return { state: 'failed', text: `The last backup failed: ${failure} ${newest}` };
   if (measured.areLost) return { state: 'failed', text: 'All backups have disappeared from the target' };
   if (hasTarget && lookFailure !== '')
     return { state: 'failed', text: `Cannot list the backups in the target: ${lookFailure}` };
@@ -34,14 +36,17 @@ function stateOf(measured: BackupMeasurements, log: Measured['log'], wallMs: num
   }
   const dueMs = measured.dueMs();
   if (dueMs !== null && wallMs > dueMs)
-    return { state: 'late', text: `${newest}, and another was due at ${timeText(dueMs)}` };
+    return { state: 'late', text: `${newest}; the next was due at ${timeText(dueMs)}` };
   if (lastGoodMs > 0) {
     const range =
-      restorable === null ? '' : `; any time from ${timeText(restorable.fromMs)} on is restorable`;
+      restorable === null ? '' : `; any time from ${timeText(restorable.fromMs)} onward can be restored`;
     return { state: 'good', text: newest + range };
   }
-  if (!hasTarget) return { state: 'none', text: 'No backups are made' };
-  return { state: 'none', text: dueMs === null ? 'None has been made' : 'The first is still to come' };
+  if (!hasTarget) return { state: 'none', text: 'Backups are disabled' };
+  return {
+    state: 'none',
+    text: dueMs === null ? 'No backup has been created' : 'Waiting for the first scheduled backup',
+  };
 }
 
 function timeText(ms: number): string {

@@ -110,13 +110,13 @@ export class Backups {
     // Reuse the running backup if it has no consistent cut yet: it will include all writes up to now.
     const isSame = current?.phase === 'Running' && current.markMs === null && keepUntilMs === 0;
     if (current !== null && isSame && this.target === asciiJson(target)) return { id: current.id };
-    if (this.run !== null) return { refused: 'Another backup is being made.' };
-    if (halted !== '') return { refused: `The controller does nothing: ${halted}` };
-    if (record === null) return { refused: 'There is no ring yet, so there is nothing to back up.' };
+    if (this.run !== null) return { refused: 'Another backup is in progress.' };
+    if (halted !== '') return { refused: `The controller has halted: ${halted}` };
+    if (record === null) return { refused: 'The cluster has not been initialized yet.' };
     const wallMs = clock.wall();
     const now = clock.now();
     const id = backupIdOf(new Date(wallMs).toISOString());
-    if (this.progress(id) !== null) return { refused: 'One was begun in this very second.' };
+    if (this.progress(id) !== null) return { refused: 'Another backup was started in the same second.' };
     const place = { id, run: randomId(), ...this.placeOf(target) };
     const times = { begunAtMs: wallMs, keepUntilMs, deadline: now + withinMs };
     const mark = new AskedMark(this.options.takeMark);
@@ -153,7 +153,7 @@ export class Backups {
     const worker = (pruner ?? able[0])?.id;
     const run = randomId();
     this.surveyedAt = clock.now();
-    if (worker === undefined) return done(unanswered(run, 'no worker is there that could look'));
+    if (worker === undefined) return done(unanswered(run, 'no worker is available'));
     const times = { giveUpAt: clock.now() + surveyMs, startedAtMs: clock.wall() };
     this.surveying.push({ run, worker, ...times, location: locationOf(target), done });
     const order = { run, ...this.placeOf(target), wallMs: clock.wall(), busy: this.current?.id ?? '' };
@@ -172,7 +172,7 @@ export class Backups {
     if (this.isIdle || now - this.tickedAt < tickMs) return;
     this.tickedAt = now;
     const late = this.surveying.filter(({ giveUpAt }) => now >= giveUpAt);
-    for (const { run } of late) this.surveyed(unanswered(run, 'the worker that looks does not answer'));
+    for (const { run } of late) this.surveyed(unanswered(run, 'the listing timed out'));
     const { record, workers, view } = this.options.view();
     const facts = record === null || view === null ? null : { record, workers };
     this.act(this.run?.tick(now, this.options.clock.wall(), facts) ?? []);
@@ -215,7 +215,7 @@ export class Backups {
   disconnected(worker: WorkerId): void {
     this.run?.disconnected(worker, this.options.clock.now());
     for (const asked of this.surveying.filter((one) => one.worker === worker))
-      this.surveyed(unanswered(asked.run, `${worker} was lost while it looked`));
+      this.surveyed(unanswered(asked.run, `${worker} disconnected during the listing`));
   }
 
   /** Cancels the running backup. Called when the controller stops. */

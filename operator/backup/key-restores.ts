@@ -140,7 +140,7 @@ export class KeyRestores {
     const now = this.options.clock.now();
     if (current.worker === null && now >= current.restUntil) this.give(current, now);
     else if (current.worker !== null && now - current.heardAt > silentMs)
-      this.interrupted(`${current.worker} says nothing more.`);
+      this.interrupted(`${current.worker} stopped responding.`);
   }
 
   private give(current: Current, now: number): void {
@@ -151,7 +151,7 @@ export class KeyRestores {
       .filter(({ connected, liveness, runId }) => connected && liveness === 'alive' && runId !== '');
     // Prefer a different worker than in the previous attempt.
     const worker = able.find(({ id }) => id !== current.last) ?? able[0];
-    if (worker === undefined) return this.interrupted('No worker is there that could do it.');
+    if (worker === undefined) return this.interrupted('No worker is available.');
     const run = randomId();
     Object.assign(current, { run, worker: worker.id, last: worker.id, heardAt: now, before: progress });
     const { target, store, backup, existing, isDryRun } = wish;
@@ -195,7 +195,7 @@ export class KeyRestores {
   }
 
   disconnected(worker: WorkerId): void {
-    if (this.current?.worker === worker) this.interrupted(`${worker} was lost.`);
+    if (this.current?.worker === worker) this.interrupted(`${worker} disconnected.`);
   }
 }
 

@@ -36,15 +36,19 @@ export class EventBatcher {
     const awayMs = Number(fields.awayMs ?? 0);
     switch (fields.event) {
       case 'worker_unreachable':
-        return this.tell('Warning', 'WorkerUnreachable', `${worker} is lost: ${String(fields.evidence)}`);
+        return this.tell(
+          'Warning',
+          'WorkerUnreachable',
+          `${worker} is unreachable: ${String(fields.evidence)}`,
+        );
       case 'worker_recovered':
-        return this.tell('Normal', 'WorkerRecovered', `${worker} is back after ${durationText(awayMs)}`);
+        return this.tell('Normal', 'WorkerRecovered', `${worker} recovered after ${durationText(awayMs)}`);
       case 'ring_created':
         return this.tell('Normal', 'RingCreated', 'The ring was created');
       case 'quorum_lost': {
         const count = Number(fields.count);
-        const because = count === 1 ? ':' : ', one of them because';
-        const text = `${partitionsText(count)} cannot be read or written${because} ${String(fields.reason)}`;
+        const because = count === 1 ? ':' : ', for example because';
+        const text = `${partitionsText(count)} ${count === 1 ? 'is' : 'are'} unavailable${because} ${String(fields.reason)}`;
         return this.tell('Warning', 'QuorumLost', text);
       }
       case 'partitions_reconfigured':
@@ -90,21 +94,21 @@ export class EventBatcher {
     const partitions = partitionsText(count);
     switch (kind) {
       case 'failover':
-        return this.tell(
-          'Warning',
-          'Failover',
-          `${partitions} got another primary within ${Math.round(tookMs)} ms`,
-        );
+        return this.tell('Warning', 'Failover', `${partitions} failed over in ${Math.round(tookMs)} ms`);
       case 'first':
-        return this.tell('Normal', 'PartitionsReady', `${partitions} got a first primary`);
+        return this.tell('Normal', 'PartitionsReady', `Initialized ${partitions}`);
       case 'move':
-        return this.tell('Normal', 'PrimariesMoved', `The primaries of ${partitions} were handed over`);
+        return this.tell('Normal', 'PrimariesMoved', `Completed the primary handover of ${partitions}`);
       case 'replace':
-        return this.tell('Normal', 'ReplicasReplaced', `${partitions} got a replica in place of another`);
+        return this.tell('Normal', 'ReplicasReplaced', `Replaced a replica in ${partitions}`);
       case 'copy': {
         const why = [...reasons].join(', ');
         const to = [...workers].join(', ');
-        return this.tell('Normal', 'ReplicaRebuildStarted', `Copies of ${partitions} go to ${to}: ${why}`);
+        return this.tell(
+          'Normal',
+          'ReplicaRebuildStarted',
+          `Building replicas of ${partitions} on ${to}: ${why}`,
+        );
       }
       default:
     }

@@ -58,7 +58,7 @@ export class RecoveryWatch {
     const subject = counts.total === 1 ? 'The partition is' : `All ${partitionsText(counts.total)} are`;
     const after = `after ${durationText(tookMs)}`;
     if (counts.fewCopies === 0)
-      this.tell('Normal', 'FullyReplicated', `${subject} fully replicated, ${after}`);
-    else this.tell('Normal', 'Repaired', `${subject} whole, with fewer than three copies, ${after}`);
+      this.tell('Normal', 'FullyReplicated', `${subject} fully replicated ${after}`);
+    else this.tell('Normal', 'Repaired', `${subject} in sync ${after}, with fewer than three replicas`);
   }
 }

@@ -257,7 +257,7 @@ export class ClusterReconciler {
       const outcome = await this.actions.replaceVolume(lost, observation);
       const { claim, node, worker } = lost;
       if (outcome.type === 'done') {
-        const note = `${worker} gets a new volume: ${claim} went with ${node}, which is gone for good`;
+        const note = `Replacing PVC ${claim} of ${worker}: its node ${node} no longer exists`;
         this.options.events.tell('Warning', 'VolumeReplaced', note);
       }
       if (!this.isFine(outcome, `volume of ${worker}`)) return false;
@@ -308,11 +308,7 @@ export class ClusterReconciler {
       const outcome = await this.actions.grow(growth);
       const { claim, from, to } = growth;
       if (outcome.type === 'done') {
-        this.options.events.tell(
-          'Normal',
-          'VolumeExpanding',
-          `The volume ${claim} grows from ${from} to ${to}`,
-        );
+        this.options.events.tell('Normal', 'VolumeExpanding', `Expanding PVC ${claim} from ${from} to ${to}`);
       } else if (outcome.type === 'later') fine = false;
       else {
         if (refused?.reason !== outcome.reason) {

@@ -248,7 +248,7 @@ export class KubernetesOperator {
         this.following = '';
         this.measurements.leaderChanges += 1;
         log.info('active', { identity });
-        this.options.tell('Normal', 'Active', `${identity} is the active operator now`);
+        this.options.tell('Normal', 'Active', `${identity} became the active operator`);
         this.reconciler.start();
         this.access.start();
         this.backups.start();
@@ -258,11 +258,7 @@ export class KubernetesOperator {
       },
       lost: (reason) => {
         log.warn('no longer active', { reason });
-        this.options.tell(
-          'Warning',
-          'NotActive',
-          `${identity} is not the active operator any more: ${reason}`,
-        );
+        this.options.tell('Warning', 'NotActive', `${identity} is no longer the active operator: ${reason}`);
         this.reconciler.stop();
         this.access.stop();
         this.backups.stop();

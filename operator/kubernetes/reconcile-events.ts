@@ -16,13 +16,13 @@ export function reportApplied(
 ): void {
   const from = before?.spec?.replicas ?? 0;
   if (before === null) events.tell('Normal', 'Created', `Starting ${to} workers`);
-  else if (to > from) events.tell('Normal', 'ScalingUp', `Adding ${to - from} workers to ${from}`);
-  else if (to < from) events.tell('Normal', 'ScaledDown', `Removed ${from - to} drained workers of ${from}`);
+  else if (to > from) events.tell('Normal', 'ScalingUp', `Scaling up from ${from} to ${to} workers`);
+  else if (to < from) events.tell('Normal', 'ScaledDown', `Scaled down from ${from} to ${to} workers`);
   else if (before.metadata?.generation !== applied.metadata?.generation) {
     events.tell(
       'Normal',
       'SettingsChanged',
-      'The workers have new settings, which are rolled out one by one',
+      'The pod template changed; workers will be restarted one at a time',
     );
   }
 }
@@ -34,10 +34,10 @@ export function reportStep(events: Recorder, step: RolloutStep): void {
       return events.tell(
         'Normal',
         'RestartPlanned',
-        `${step.id} hands over its primaries before its restart`,
+        `${step.id} is handing over its primaries before restarting`,
       );
     case 'unmark':
-      return events.tell('Normal', 'WorkerRestarted', `${step.mark.pod} is back and level`);
+      return events.tell('Normal', 'WorkerRestarted', `${step.mark.pod} has restarted and is in sync`);
     case 'deletePod':
       return events.tell('Normal', 'WorkerRestarting', `Restarting ${step.id}: ${step.reason}`);
   }

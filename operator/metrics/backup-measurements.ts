@@ -80,7 +80,8 @@ export class BackupMeasurements {
     else this.ended.failed += 1;
     if (!affectsHealth) return;
     const cause = reason || 'No reason was reported.';
-    this.failure = phase === 'Completed' ? '' : phase === 'Partial' ? `It is partial (${cause}).` : cause;
+    this.failure =
+      phase === 'Completed' ? '' : phase === 'Partial' ? `The backup is partial (${cause}).` : cause;
     if (phase !== 'Completed') return;
     this.lastGoodEndedAtMs = endedAtMs;
     this.areLost = false;

@@ -143,7 +143,7 @@ describeWith('chromium')('the status page', () => {
     const events = page.getByRole('region', { name: 'Events', exact: true });
     await events.getByText(`${primary} is lost: `).waitFor({ timeout: waitMs });
     await events
-      .getByText(/^(Warning: )?\d+ partitions? got another primary within \d+ ms$/)
+      .getByText(/^(Warning: )?\d+ partitions? failed over in \d+ ms$/)
       .first()
       .waitFor({ timeout: waitMs });
     await page
@@ -152,7 +152,7 @@ describeWith('chromium')('the status page', () => {
       .waitFor({ timeout: waitMs });
     await page.locator('.work[data-kind="copy"]').first().waitFor({ timeout: waitMs });
     await events
-      .getByText(/^All 64 partitions are fully replicated, after /)
+      .getByText(/^All 64 partitions are fully replicated after /)
       .first()
       .waitFor({ timeout: waitMs });
     await page.locator('body[data-condition="healthy"]').waitFor({ timeout: waitMs });

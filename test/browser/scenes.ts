@@ -88,9 +88,9 @@ function slotsUntil(at: number): LatencySlot[] {
 function eventsUntil(at: number): EventSnapshot[] {
   const texts: [string, EventSnapshot['severity'], string][] = [
     ['ControllerStarted', 'info', 'controller-75f68cd4 started'],
-    ['WorkerUnreachable', 'warning', 'worker-2 is lost: connection refused'],
-    ['Failover', 'warning', '36 partitions got another primary within 1,084 ms'],
-    ['Replicated', 'info', 'All 64 partitions are fully replicated, after 6.4 s'],
+    ['WorkerUnreachable', 'warning', 'worker-2 is unreachable: connection refused'],
+    ['Failover', 'warning', '36 partitions failed over in 1,084 ms'],
+    ['Replicated', 'info', 'All 64 partitions are fully replicated after 6.4 s'],
   ];
   return Array.from({ length: 40 }, (_, index) => {
     const [reason, severity, text] = texts[index % texts.length] ?? ['', 'info', ''];
@@ -153,13 +153,13 @@ const worker2Lost = 'worker-2 to return or to be replaced';
 export const scenes: Record<string, () => ClusterSnapshot> = {
   healthy: () => {
     const text =
-      'The newest good backup is of 2026-12-24T03:00:00Z; any time from 2026-12-17T03:00:00Z on is restorable';
+      'The latest successful backup is from 2026-12-24T03:00:00Z; any time from 2026-12-17T03:00:00Z onward can be restored';
     const backup = { state: 'good', text, lastGoodMs: Date.now() - 3 * hourMs, ...ofBackup } as const;
     return sceneOf({ workers: 4, partitions: 64, head: { backup } });
   },
   'a worker is down': () => {
     const text =
-      'The last backup has failed: the bucket is gone. The newest good backup is of 2026-12-23T03:00:00Z';
+      'The last backup failed: the bucket is gone. The latest successful backup is from 2026-12-23T03:00:00Z';
     const backup = { state: 'failed', text, lastGoodMs: Date.now() - 31 * hourMs, ...ofBackup } as const;
     const words = { phase: '48 partitions under-replicated', awaited: worker2Lost, remainingMs: 49_000 };
     const head = { condition: 'repairing' as const, ...words, backup };

@@ -365,7 +365,7 @@ describe('command line', () => {
       await recorded.archived(cluster);
       const at = ['--at', new Date().toISOString()];
       await recorded.write(cluster, 'data/page', null);
-      expect(await kvorum('restore', 'data/', ...at, ...endpoint)).toEqual(printing(0, '1 key came back'));
+      expect(await kvorum('restore', 'data/', ...at, ...endpoint)).toEqual(printing(0, '1 key restored'));
       expect(await kvorum('history', 'data/first', '--archive', folder, ...endpoint)).toMatchObject({
         code: 1,
       });

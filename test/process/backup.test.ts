@@ -134,11 +134,11 @@ it('restores deleted keys without overwriting later writes', async () => {
   const place = ['--from', path.join(folder, 'two'), '--backup-identity', keyFile, '--endpoint', url];
   const restore = (...more: string[]) => kvorum('restore', 'row-1', ...place, ...more);
   const saying = (text: string) => ({ code: 0, said: expect.stringContaining(text) as unknown });
-  expect(await restore('--dry-run')).toMatchObject(saying(`${all - 1} keys would come back`));
+  expect(await restore('--dry-run')).toMatchObject(saying(`${all - 1} keys would be restored`));
   expect(await count()).toBe(1);
-  expect(await restore()).toMatchObject(saying(`${all - 1} keys came back`));
+  expect(await restore()).toMatchObject(saying(`${all - 1} keys restored`));
   expect([await count(), await valueOf('row-1'), await valueOf('row-10')]).toEqual([all, 'new', 'value 10']);
-  expect(await restore('--on-conflict', 'overwrite')).toMatchObject(saying('1 key got the old value'));
+  expect(await restore('--on-conflict', 'overwrite')).toMatchObject(saying('1 key overwritten'));
   expect(await valueOf('row-1')).toBe('value 1');
   const older = ['--at', '2020-01-01T00:00Z'];
   expect(await restore(...older)).toMatchObject({

@@ -24,7 +24,7 @@ const awayStates: ReadonlySet<WorkerStatus['state']> = new Set(['starting', 'los
 /** Describes what to wait for before another worker may stop, given the `others`. Returns '' if nothing. */
 export function awaitedBeforeRestart(others: readonly Known[], isFullyReplicated: boolean): string {
   for (const { id, state } of others) {
-    if (state === 'starting') return `the first word of ${id}`;
+    if (state === 'starting') return `the first heartbeat of ${id}`;
     if (state === 'suspected' || awayStates.has(state)) return `${id}, which is ${state}`;
   }
   return isFullyReplicated ? '' : 'all partitions to be fully replicated';

@@ -40,7 +40,7 @@ export class UnservedPartitions {
     const forMs = now - (this.since.get(partition) ?? now);
     const failure = this.failures.get(partition);
     if (forMs < (failure === undefined ? failoverMs : failedFailoverMs)) return '';
-    return failure?.reason ?? 'its primary does not serve, or reaches too few of the others';
+    return failure?.reason ?? 'its primary is not serving or cannot reach a quorum';
   }
 
   hasLostData(partition: number): boolean {

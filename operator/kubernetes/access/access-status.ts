@@ -99,14 +99,25 @@ export function accessStatus(object: ApiObject, facts: AccessFacts): AccessStatu
 }
 
 function readinessOf(name: string, { mode, fault, enforced }: AccessFacts) {
-  if (fault !== '') return { status: 'False', reason: 'InvalidSpec', message: `It allows nothing: ${fault}` };
+  if (fault !== '')
+    return {
+      status: 'False',
+      reason: 'InvalidSpec',
+      message: `The object is invalid and grants no permissions: ${fault}`,
+    };
   if (mode === 'disabled') {
-    const message = 'Everybody may do everything, while clients.auth of the KvorumCluster is open';
+    const message =
+      'Not enforced: spec.clients.auth of the KvorumCluster is disabled, so all requests are allowed';
     return { status: 'True', reason: 'AuthDisabled', message };
   }
   if (!enforced.isWhole)
-    return { status: 'False', reason: 'Propagating', message: `${enforced.text} workers go by ${name}` };
-  if (mode === 'enforce') return { status: 'True', reason: 'Enforced', message: 'All workers go by it' };
-  const message = 'Nobody is refused yet, while clients.auth of the KvorumCluster is observe';
+    return {
+      status: 'False',
+      reason: 'Propagating',
+      message: `${enforced.text} workers have loaded ${name}`,
+    };
+  if (mode === 'enforce') return { status: 'True', reason: 'Enforced', message: 'Enforced by all workers' };
+  const message =
+    'Not enforced: spec.clients.auth of the KvorumCluster is permissive, so denials are only logged';
   return { status: 'True', reason: 'PermissiveMode', message };
 }

@@ -69,7 +69,7 @@ export function compileAccess(
     left -= bytes;
     if (left >= 0) return true;
     left += bytes;
-    refused.set(grant.name, 'there is no room for it: all objects of a cluster may take 1 MiB together');
+    refused.set(grant.name, 'the access policy of the cluster would exceed its size limit of 1 MiB');
     return false;
   });
   return formatRules({ mode, audit, grants: taken, issuers, tls, rejected: rejectedText(refused) });

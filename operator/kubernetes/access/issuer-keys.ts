@@ -100,7 +100,7 @@ export class IssuerKeys {
     const before = JSON.stringify(source);
     try {
       source.found = name === '' ? await this.ofApiServer() : await this.ofIssuer(name);
-      if (source.found?.keys.length === 0) throw new IssuerFault('it names no public keys');
+      if (source.found?.keys.length === 0) throw new IssuerFault('the issuer publishes no public keys');
       source.problem = '';
     } catch (error) {
       const reason = error instanceof Error ? error.message : String(error);
@@ -134,7 +134,7 @@ export class IssuerKeys {
     > | null;
     const address = found?.jwks_uri;
     if (found?.issuer !== name || typeof address !== 'string' || !address.startsWith('https://'))
-      throw new IssuerFault('what is there is not its OpenID configuration');
+      throw new IssuerFault('the response is not the OpenID configuration of this issuer');
     return { issuer: name, keys: keysIn(await readPublic(address)) };
   }
 }

@@ -41,8 +41,8 @@ export interface BackupKeeperOptions extends ObjectRoundsOptions {
 }
 
 const retryMs = 60_000;
-const noTarget = 'The KvorumCluster names no target: set spec.backup.target.';
-const forgotten = 'The operator was replaced while it was made.';
+const noTarget = 'The KvorumCluster has no backup target: set spec.backup.target.';
+const forgotten = 'The backup was interrupted by an operator restart or failover.';
 
 export class BackupKeeper {
   private readonly rounds: ObjectRounds<'kvorumbackups' | 'kvorumbackupschedules'>;
@@ -101,7 +101,7 @@ export class BackupKeeper {
     if (status.phase !== 'Verifying') this.told.add(backup.uid);
     const { message = '' } = status;
     if (status.phase === 'Completed')
-      tell('Normal', 'BackupCompleted', `${backup.name} is good: ${status.size ?? ''}`);
+      tell('Normal', 'BackupCompleted', `Completed backup ${backup.name} (${status.size ?? ''})`);
     else if (status.phase === 'Partial' || status.phase === 'Failed')
       tell('Warning', `Backup${status.phase}`, `${backup.name}: ${message}`);
   }
@@ -120,7 +120,7 @@ export class BackupKeeper {
       await this.write(backup, { phase: 'Pending', message: begun.refused });
       return;
     }
-    tell('Normal', 'BackupStarted', `${backup.name} is being made`);
+    tell('Normal', 'BackupStarted', `Started backup ${backup.name}`);
     const progress = running.progress(begun.id);
     // If this write fails, the object stays pending and is started again, which at worst creates an extra
     // backup.

@@ -36,7 +36,7 @@ const lookMs = 10_000;
 const againMs = 86_400_000;
 const killed: TestReport = {
   ...{ backup: '', keys: 0, seconds: 0 },
-  reason: 'It ended without a word: it was killed, or could not be started.',
+  reason: 'The test restore Job reported no result: its pod was killed or could not start.',
 };
 
 export class TestRestores {
@@ -104,7 +104,8 @@ export class TestRestores {
     const body = testRestoreJob(cluster, { name, backup: newest.status.id ?? '', target, identity });
     const path = collectionPath('jobs', namespace);
     const reply = await transport.request({ method: 'POST', path, query: { fieldManager }, body });
-    if (reply.type === 'done') tell('Normal', 'TestRestoreStarted', `${newest.name} is restored to try it`);
+    if (reply.type === 'done')
+      tell('Normal', 'TestRestoreStarted', `Started a test restore of ${newest.name}`);
     else warn('no test restore', { reason: explain(reply) });
   }
 
@@ -124,7 +125,7 @@ export class TestRestores {
     const isGood = report.reason === '';
     const wallMs = timers.wall();
     const now = new Date(wallMs).toISOString();
-    const text = isGood ? `restored, ${report.keys} keys compared, in ${report.seconds} s` : report.reason;
+    const text = isGood ? `restored and verified ${report.keys} keys in ${report.seconds} s` : report.reason;
     if (backup !== undefined && !(await this.note(backup, isGood, text, now))) return;
     const tried = { testTriedTime: now, testMessage: text, ...(isGood ? { testedTime: now } : {}) };
     if (!(await this.patch('kvorumbackupschedules', schedule.name, tried))) return;

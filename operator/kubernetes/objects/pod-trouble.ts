@@ -41,7 +41,7 @@ function containerTrouble({ state, lastState, restartCount }: ContainerStatus): 
     return `${reason}${words}${code}`;
   }
   if ((restartCount ?? 0) >= 3 && state?.running === undefined)
-    return `it ended ${restartCount ?? 0} times${code}`;
+    return `its container exited ${restartCount ?? 0} times${code}`;
   return '';
 }
 

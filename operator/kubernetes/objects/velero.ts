@@ -20,7 +20,7 @@ export function isSettledForVelero({ metadata }: ApiObject): boolean {
 
 /** Status message for a backup or restore object that Velero has restored. */
 export const broughtBackText =
-  'Velero brought this object back, and it is not carried out a second time: make a new one if it shall be.';
+  'This object was restored by Velero and is not run again. Create a new object to repeat the operation.';
 
 /**
  * Whether Velero restored the object and it has no status. Velero does not restore statuses, so a request

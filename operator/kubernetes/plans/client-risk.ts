@@ -3,7 +3,7 @@ import { accessStatusOf } from '../access/access-status.js';
 import { entryOf } from '../objects/cluster-spec.js';
 import type { Observation } from '../objects/observation.js';
 
-const howTo = "docs/security.md, 'Enable authentication and TLS on an existing cluster', has the steps";
+const howTo = "See 'Enable authentication and TLS on an existing cluster' in docs/security.md";
 
 /** Returns the most serious security risk of the client port, or null if it requires both a token and TLS. */
 export function clientRisk({
@@ -15,7 +15,7 @@ export function clientRisk({
   if (auth !== 'enforce') {
     return {
       reason: 'ClientAuthNotEnforced',
-      message: `Whoever reaches the store may read and write all keys: spec.clients.auth is ${auth}. ${howTo}`,
+      message: `Any client that can reach the cluster can read and write all keys: spec.clients.auth is ${auth}. ${howTo}`,
     };
   }
   const published = accessStatusOf(cluster.status)?.mode ?? auth;
@@ -24,6 +24,6 @@ export function clientRisk({
     return { reason: 'PolicyPending', message };
   }
   if (tls === 'required') return null;
-  const message = `Tokens and values can cross the network in plain: spec.clients.tls is ${tls}. ${howTo}`;
+  const message = `Tokens and values may be sent in plaintext: spec.clients.tls is ${tls}. ${howTo}`;
   return { reason: 'ClientTLSNotRequired', message };
 }

@@ -60,7 +60,7 @@ export function planRollout(
   if (broken !== undefined && (outdated.length > 0 || mark !== null)) {
     plan.stuck = plan.steps.length === 0;
     const reason = brokenBecause(broken, observation.wallMs);
-    plan.awaited = `${broken.id} does not work with the new settings: ${reason}`;
+    plan.awaited = `${broken.id} is failing after the update: ${reason}`;
   }
   return plan;
 }
@@ -79,7 +79,7 @@ function followMark(
   plan.restarting = worker.id;
   if (worker.uid === mark.uid) return finishOld(mark, worker, view, members, plan);
   if (worker.pod === null || worker.terminating) {
-    plan.awaited = `a new pod of ${worker.id}`;
+    plan.awaited = `the pod ${worker.id} to be recreated`;
     return;
   }
   if (worker.outdated === true && !worker.podReady) {
@@ -103,7 +103,7 @@ function finishOld(
 ): void {
   if (worker.terminating) {
     plan.wishRestart = true;
-    plan.awaited = `${worker.id} to end`;
+    plan.awaited = `${worker.id} to terminate`;
     return;
   }
   if (worker.outdated === false) {
@@ -113,7 +113,7 @@ function finishOld(
   }
   plan.wishRestart = true;
   if (worker.outdated === null) {
-    plan.awaited = 'the StatefulSet to take in its new template';
+    plan.awaited = 'the StatefulSet to observe its updated template';
     return;
   }
   const missing = isDown(worker) ? '' : whatKeeps(worker, view, members);
@@ -157,7 +157,7 @@ function without(worker: WorkerView, members: readonly WorkerView[]): WorkerView
 
 function deletion(worker: WorkerView): RolloutStep {
   const resourceVersion = worker.pod?.metadata?.resourceVersion ?? '';
-  const reason = isDown(worker) ? 'it does not work, and has older settings' : 'it has older settings';
+  const reason = isDown(worker) ? 'the pod is down and outdated' : 'the pod is outdated';
   return { type: 'deletePod', id: worker.id, uid: worker.uid, resourceVersion, reason };
 }
 
@@ -182,8 +182,8 @@ function whatKeeps(worker: WorkerView, view: ClusterView, members: readonly Work
  */
 function whatIsMissing(view: ClusterView, workers: readonly WorkerView[]): string {
   for (const { id, pod, podReady, terminating } of workers) {
-    if (pod === null) return `a pod of ${id}`;
-    if (terminating) return `${id} to end`;
+    if (pod === null) return `the pod ${id} to be created`;
+    if (terminating) return `${id} to terminate`;
     if (!podReady) return `${id} to become ready`;
   }
   const known = workers.map(({ id, worker }) => ({ id, state: worker?.state ?? ('starting' as const) }));

@@ -38,9 +38,7 @@ export function largerThanAsked({ claims, cluster }: Observation): string[] {
   const wanted = quantityOf(size) ?? Infinity;
   return claims
     .filter((claim) => (quantityOf(requestOf(claim)) ?? 0) > wanted)
-    .map(
-      (claim) => `volume ${nameOf(claim)} stays at ${requestOf(claim)}, above ${size}: volumes never shrink`,
-    );
+    .map((claim) => `PVC ${nameOf(claim)} cannot shrink from ${requestOf(claim)} to ${size}`);
 }
 
 function requestOf(claim: VolumeClaim): string {

@@ -29,7 +29,7 @@ export function planWithdrawals({ controller, wallMs }: Observation, view: Clust
       type: 'Ready',
       status: 'False',
       reason: withdrawnReason,
-      message: 'The operator cannot reach it',
+      message: 'The Kvorum operator cannot reach this worker',
       lastTransitionTime,
     };
     const conditions = (pod.status?.conditions ?? []).map((condition) =>

@@ -73,20 +73,20 @@ export function statusText(facts: StatusFacts): StatusText {
       readiness(facts, phaseText, upgrading),
       availability(facts),
       observation.cluster.spec.paused && !phaseText.progresses
-        ? condition('Progressing', false, 'Paused', 'No object is changed while spec.paused is set')
+        ? condition('Progressing', false, 'Paused', 'Reconciliation is paused by spec.paused')
         : condition('Progressing', phaseText.progresses, phaseText.reason, phaseText.message),
       condition(
         'Degraded',
         trouble !== null,
         trouble?.reason ?? 'Healthy',
-        trouble?.message ?? 'Nothing is wrong',
+        trouble?.message ?? 'No problems detected',
       ),
       replication(facts),
       condition(
         'UpgradeInProgress',
         upgrading,
         upgrading ? (rollout.stuck ? 'UpgradeStalled' : 'RollingOut') : 'UpToDate',
-        upgrading ? upgradeSentence(facts) : 'All workers have the newest settings',
+        upgrading ? upgradeSentence(facts) : 'All workers are up to date',
       ),
       security(observation),
       backups(observation),
@@ -105,12 +105,8 @@ function phaseTextOf(facts: StatusFacts): PhaseText {
     return { phase: 'Blocked', reason: 'NoClusterKey', message: noKeyText(observation), progresses: false };
   if (controller === null) return going('Starting', 'Starting', 'the controller to start');
   if (controller.stopped !== '') {
-    return {
-      phase: 'ControllerHalted',
-      reason: 'ControllerHalted',
-      message: controller.stopped,
-      progresses: false,
-    };
+    const reason = 'ControllerHalted';
+    return { phase: reason, reason, message: controller.stopped, progresses: false };
   }
   const failure = restoreFailure(observation);
   if (failure !== null) return { phase: 'RestoreFailed', ...failure, progresses: false };
@@ -140,7 +136,7 @@ function phaseTextOf(facts: StatusFacts): PhaseText {
   if (counts.underReplicated > 0) return going('Repairing', 'Repairing', controller.status.awaited);
   if (counts.moving > 0) return going('Balancing', 'Balancing', `${counts.moving} partitions to move`);
   if (awaited.length > 0) {
-    const message = `Fully replicated, but without ${missingWorkers(facts)}`;
+    const message = `All partitions are fully replicated, but these workers are not ready: ${missingWorkers(facts)}`;
     return { phase: 'Degraded', reason: 'WorkersMissing', message, progresses: false };
   }
   const phase = cluster.spec.paused ? 'Paused' : 'Running';
@@ -148,7 +144,7 @@ function phaseTextOf(facts: StatusFacts): PhaseText {
   return {
     phase,
     reason: 'Reconciled',
-    message: `All ${counts.total} partitions are served${copies}`,
+    message: `All ${counts.total} partitions are available${copies}`,
     progresses: false,
   };
 }
@@ -159,7 +155,7 @@ function noKeyText({ keyProblem }: Observation): string {
 
 /** Describes a low replication factor: the spec is met, but losing a worker may lose data or block writes. */
 function fewCopiesText({ replicationFactor }: RingRecord): string {
-  return `each is kept by ${replicationFactor === 1 ? '1 worker' : `${replicationFactor} workers`} only`;
+  return `each partition has only ${replicationFactor === 1 ? '1 replica' : `${replicationFactor} replicas`}`;
 }
 
 /**
@@ -198,13 +194,13 @@ function draining({ scale, view, observation }: StatusFacts): PhaseText {
     return {
       phase: 'Paused',
       reason: 'Paused',
-      message: 'Workers are to be removed once spec.paused is unset',
+      message: 'Scaling down is paused by spec.paused',
       progresses: false,
     };
   }
   const message =
     scale.leaving.length === 0
-      ? `Removing workers: ${scale.replicas} stay`
+      ? `Scaling down to ${scale.replicas} workers`
       : `Waiting for ${replicas} replicas on ${scale.leaving.join(', ')} to move to other workers`;
   return { phase: 'Draining', reason: 'Draining', message, progresses: true };
 }
@@ -220,7 +216,7 @@ function missingWorkers({ view, scale }: StatusFacts): string {
 function upgradeSentence({ rollout, view, observation }: StatusFacts): string {
   const total = view.workers.length;
   const done = total - rollout.outdated.length;
-  const head = `${done} of ${total} workers have the newest settings`;
+  const head = `${done} of ${total} workers are up to date`;
   if (observation.cluster.spec.paused) return `${head}; spec.paused is set`;
   return rollout.awaited === '' ? head : `${head}; waiting for ${rollout.awaited}`;
 }
@@ -243,7 +239,7 @@ function availability({ observation }: StatusFacts): StatusCondition {
   const counts: PartitionCounts | undefined = toldCounts(controller);
   const type = 'Available';
   if (controller === null)
-    return { type, status: 'Unknown', reason: 'Starting', message: 'The controller starts' };
+    return { type, status: 'Unknown', reason: 'Starting', message: 'The controller is starting' };
   if (controller.ring === null || counts === undefined || counts.total === 0) {
     const message =
       controller.stopped === '' ? `Waiting for ${controller.status.awaited}` : controller.stopped;
@@ -256,7 +252,7 @@ function availability({ observation }: StatusFacts): StatusCondition {
   }
   if (counts.withoutQuorum > 0) {
     const message =
-      `${counts.withoutQuorum} of ${counts.total} partitions can be neither read nor written: ` +
+      `${counts.withoutQuorum} of ${counts.total} partitions are unavailable: ` +
       `waiting for ${controller.status.awaited}`;
     return { type, status: 'False', reason: 'PartitionsWithoutQuorum', message };
   }
@@ -264,7 +260,7 @@ function availability({ observation }: StatusFacts): StatusCondition {
     type,
     status: 'True',
     reason: 'AllPartitionsAvailable',
-    message: `All ${counts.total} partitions are served`,
+    message: `All ${counts.total} partitions are available`,
   };
 }
 
@@ -272,11 +268,11 @@ function replication({ observation }: StatusFacts): StatusCondition {
   const { controller } = observation;
   const type = 'FullyReplicated';
   if (controller === null)
-    return { type, status: 'Unknown', reason: 'Starting', message: 'The controller starts' };
+    return { type, status: 'Unknown', reason: 'Starting', message: 'The controller is starting' };
   const { total, fullyReplicated, fewCopies, moving } = toldCounts(controller) ?? noPartitions;
   const full = total > 0 && fullyReplicated === total;
-  const few = fewCopies > 0 ? `; ${fewCopies} have fewer than three` : '';
-  const head = `${fullyReplicated} of ${total} partitions have all their replicas${few}`;
+  const few = fewCopies > 0 ? `; ${fewCopies} have fewer than three replicas` : '';
+  const head = `${fullyReplicated} of ${total} partitions are fully replicated${few}`;
   const message = moving > 0 ? `${head}; ${moving} are moving` : head;
   return {
     type,
@@ -293,7 +289,7 @@ function security(observation: Observation): StatusCondition {
     return { type: 'Secured', status: 'False', reason, message };
   };
   if (keyProblem !== '') return open('NoClusterKey', keyProblem);
-  if (pods.length === 0) return open('Starting', 'There are no workers yet');
+  if (pods.length === 0) return open('Starting', 'No worker pods exist yet');
   const plaintext = pods.filter(({ spec }) => !requiresClusterKey(spec)).length;
   if (plaintext > 0) {
     const workers = `${plaintext} of ${pods.length} workers`;
@@ -304,7 +300,7 @@ function security(observation: Observation): StatusCondition {
   }
   const risky = clientRisk(observation);
   if (risky !== null) return open(risky.reason, risky.message);
-  const message = 'Workers take who has the cluster key, and clients with a token, by TLS';
+  const message = 'Peers must have the cluster key, and clients must use TLS and a token';
   return { type: 'Secured', status: 'True', reason: 'AuthAndTLSEnforced', message };
 }
 
@@ -313,7 +309,7 @@ function security(observation: Observation): StatusCondition {
  */
 function backups({ cluster, backup: { state, text } }: Observation): StatusCondition {
   if (cluster.spec.backup.target === null) {
-    const message = 'No backups are made: spec.backup.target is not set';
+    const message = 'Backups are disabled: spec.backup.target is not set';
     return { type: 'BackupHealthy', status: 'False', reason: 'NoBackup', message };
   }
   const reasons = {
@@ -343,7 +339,7 @@ function troubleOf(facts: StatusFacts): { reason: string; message: string } | nu
     known.worker?.state === 'lost' && !isComing(known, observation.wallMs);
   const lost = view.workers.filter(isLost).map(({ id }) => id);
   if (lost.length > 0)
-    return { reason: 'WorkersUnreachable', message: `${lost.join(', ')} cannot be reached` };
+    return { reason: 'WorkersUnreachable', message: `Unreachable workers: ${lost.join(', ')}` };
   const broken = brokenWorkers(facts);
   if (broken[0] !== undefined) return { reason: 'PodsNotReady', message: broken.join('; ') };
   const { certificateProblem } = observation;
@@ -352,7 +348,10 @@ function troubleOf(facts: StatusFacts): { reason: string; message: string } | nu
   if (full.length > 0) return { reason: 'DiskFull', message: `The volumes of ${full.join(', ')} are full` };
   const counts = toldCounts(controller);
   if (counts !== undefined && counts.underReplicated > 0) {
-    return { reason: 'UnderReplicated', message: `${counts.underReplicated} partitions lack a replica` };
+    return {
+      reason: 'UnderReplicated',
+      message: `${counts.underReplicated} partitions are under-replicated`,
+    };
   }
   const [rejected] = controller?.status.rejectedConfiguration ?? [];
   if (rejected !== undefined) {
@@ -366,10 +365,11 @@ function troubleOf(facts: StatusFacts): { reason: string; message: string } | nu
   }
   if (refusals[0] !== undefined) return { reason: 'APIRequestRejected', message: refusals.join('; ') };
   if (counts !== undefined && counts.fewCopies > 0 && controller?.ring) {
-    const remedy = 'Three copies take three workers, and a replicationFactor of 3 or none';
+    const remedy =
+      'For three replicas, run at least three workers and set spec.replicationFactor to 3 or omit it';
     return {
       reason: 'LowReplicationFactor',
-      message: `All is as asked for, but ${fewCopiesText(controller.ring)}. ${remedy}`,
+      message: `The cluster matches its spec, but ${fewCopiesText(controller.ring)}. ${remedy}`,
     };
   }
   return null;

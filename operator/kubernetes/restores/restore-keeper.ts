@@ -29,7 +29,7 @@ export interface RestoreKeeperOptions extends ObjectRoundsOptions {
   tell: TellEvent;
 }
 
-const noTarget = 'The KvorumCluster names no target: set spec.backup.target.';
+const noTarget = 'The KvorumCluster has no backup target: set spec.backup.target.';
 
 export class RestoreKeeper {
   private readonly rounds: ObjectRounds<'kvorumrestores'>;
@@ -92,7 +92,7 @@ export class RestoreKeeper {
     const wish = { id, target: source.target, store, backup, atMs, prefix, existing, isDryRun };
     running.begin(wish, progressIn(restore));
     const isNew = status.startedAt === undefined;
-    const what = isDryRun ? 'it is looked what would come back' : 'keys are being brought back';
+    const what = isDryRun ? 'dry run started' : 'restore started';
     if (isNew) this.options.tell('Normal', 'KeyRestoreStarted', `${name}: ${what}`);
     await this.follow(restore, running);
   }

@@ -138,11 +138,11 @@ export function statusOf(
  */
 export function eventText({ isDryRun }: KvorumRestore, { counts }: KeyRestoreProgress): string {
   const texts = restoredTexts(counts, { changed: [], kept: [] }, isDryRun);
-  return texts.length === 0 ? 'there is no such key in the backup' : texts.join('; ');
+  return texts.length === 0 ? 'the backup contains no matching keys' : texts.join('; ');
 }
 
 function noneText(prefix: string): string {
-  return `The backup has no key that begins with ${JSON.stringify(prefix)}: ask for an older one with spec.at.`;
+  return `The backup has no keys with the prefix ${JSON.stringify(prefix)}. Select an earlier recovery point with spec.at.`;
 }
 
 /** Returns the status of a restore that cannot be started. It is terminal: retrying requires a new object. */

@@ -151,7 +151,10 @@ describe('KvorumBackup', () => {
       'Verified True',
     ]);
     await reached(() => told.length > 1);
-    expect(told).toEqual(['BackupStarted: one is being made', 'BackupCompleted: one is good: 1.0 MB']);
+    expect(told).toEqual([
+      'BackupStarted: Started backup one',
+      'BackupCompleted: Completed backup one (1.0 MB)',
+    ]);
   });
 
   it('waits for the previous backup, and starts even if that one fails', async () => {

@@ -93,7 +93,7 @@ describe('a new cluster', () => {
 
 it('an unsecured cluster reports its state, and can be secured step by step without a restart', async () => {
   const cluster = await created({ clients: { auth: 'open', tls: 'none' } });
-  expect(secured(cluster)?.message).toMatch(/spec\.clients\.auth is open.*Enable authentication and TLS/);
+  expect(secured(cluster)?.message).toMatch(/spec\.clients\.auth is disabled.*Enable authentication and TLS/);
   const before = generation(cluster);
   cluster.patchSpec({ clients: { auth: 'enforce', tls: 'optional' } });
   await reached(

@@ -160,11 +160,11 @@ describe('KvorumRestore', () => {
     const changed = [Buffer.from('users/1')];
     operator.report({ state: 'done', done: 8, counts: { ...noKeys, created: 2, equal: 1 }, changed });
     await reached(() => statusOf('one')?.phase === 'Done');
-    const text = '2 keys came back, such as "users/1"; 1 key had that value already';
+    const text = '2 keys restored, such as "users/1"; 1 key unchanged';
     expect(statusOf('one')).toMatchObject({ message: text, created: 2, equal: 1, backup: '2026' });
     await reached(() => told.length === 2);
     // Events omit key names, because their readers may not be authorized to see them.
-    expect(told[1]).toBe('KeysRestored: one: 2 keys came back; 1 key had that value already');
+    expect(told[1]).toBe('KeysRestored: one: 2 keys restored; 1 key unchanged');
     await time.run(10_000);
     expect(asked()).toBe(1);
   });
@@ -208,14 +208,14 @@ describe('KvorumRestore', () => {
     await reached(() => lastWork().order.isDryRun);
     operator.report({ state: 'done', done: 8 });
     await reached(() => statusOf('b')?.phase === 'Done');
-    expect(statusOf('b')?.message).toContain('no key that begins with "users/"');
+    expect(statusOf('b')?.message).toContain('no keys with the prefix "users/"');
   });
 
   it('is not run again when Velero restores the object without its status', async () => {
     create('old', { existing: 'replace' }, { 'velero.io/restore-name': 'after-the-fire' });
     new Operator();
     await reached(() => statusOf('old')?.phase === 'Failed');
-    expect(statusOf('old')?.message).toContain('make a new one');
+    expect(statusOf('old')?.message).toContain('Create a new object');
     create('new', {});
     await reached(() => asked() === 1);
     expect(sent).toHaveLength(1);

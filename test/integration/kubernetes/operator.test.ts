@@ -71,7 +71,7 @@ describe('operator', () => {
       replicated: '8/8',
       replicas: 4,
       readyWorkers: 4,
-      message: 'All 8 partitions are served and fully replicated',
+      message: 'All 8 partitions are available and fully replicated',
     });
     const conditions = cluster.status.conditions?.map(({ type, status }) => `${type}=${status}`);
     expect(conditions).toEqual([
@@ -114,9 +114,7 @@ describe('operator', () => {
     const { cluster, checker } = await created();
     cluster.patchSpec({ image: 'kvorum:broken' });
     await reached(cluster, () => cluster.status.phase === 'UpgradeStalled');
-    expect(cluster.status.message).toMatch(
-      /^kv-worker-\d does not work with the new settings: ImagePullBackOff/,
-    );
+    expect(cluster.status.message).toMatch(/^kv-worker-\d is failing after the update: ImagePullBackOff/);
     await cluster.time.run(30_000);
     expect(images(cluster).filter((image) => image === 'kvorum:broken')).toHaveLength(1);
     expect(cluster.condition('Available')).toBe('True');
@@ -231,7 +229,9 @@ describe('operator', () => {
     const { cluster, checker } = await created({ workers: 1 });
     const copies = () => new Set(cluster.ring()?.partitions.map(({ voters }) => voters.length));
     expect(copies()).toEqual(new Set([1]));
-    expect(cluster.status.message).toBe('All 8 partitions are served, but each is kept by 1 worker only');
+    expect(cluster.status.message).toBe(
+      'All 8 partitions are available, but each partition has only 1 replica',
+    );
     expect(cluster.condition('Degraded')).toBe('True');
     cluster.patchSpec({ workers: 5 });
     await reached(cluster, () => cluster.condition('Ready') === 'True' && copies().has(3));

@@ -118,7 +118,7 @@ describe('a test restore', () => {
       'Complete True',
       'TestRestored True',
     ]);
-    expect(told.at(-1)).toBe('TestRestored: new: restored, 12 keys compared, in 30 s');
+    expect(told.at(-1)).toBe('TestRestored: new: restored and verified 12 keys in 30 s');
     expect(api.all(jobs)).toEqual([]);
     await time.run(6 * dayMs);
     await keep(tests, 120_000);
@@ -145,7 +145,7 @@ describe('a test restore', () => {
     const failures = told.filter((text) => text.startsWith('TestRestoreFailed'));
     expect(failures).toEqual([
       'TestRestoreFailed: one: p003 is missing',
-      expect.stringContaining('without a word') as unknown,
+      expect.stringContaining('reported no result') as unknown,
     ]);
     expect(measured.testLateMs(startOfTime + time.now())).toBe(0);
     expect(measured.testLateMs(startOfTime + 8.5 * dayMs)).toBeGreaterThan(0);

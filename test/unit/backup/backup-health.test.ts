@@ -17,27 +17,27 @@ function ended(phase: BackupProgress['phase'], markMs: number, reason = ''): Bac
 it('tracks the state of daily backups through success, failure and delay', () => {
   const measured = new BackupMeasurements();
   const at = (days: number) => backupHealth({ backups: measured, log: noLog }, startMs + days * dayMs);
-  expect(at(0)).toMatchObject({ state: 'none', text: 'No backups are made' });
+  expect(at(0)).toMatchObject({ state: 'none', text: 'Backups are disabled' });
   measured.hasTarget = true;
   expect(at(0)).toMatchObject({ state: 'unknown' });
   measured.lookFailure = 'AccessDenied';
   expect(at(0)).toMatchObject({ state: 'failed', text: expect.stringContaining('AccessDenied') as unknown });
   measured.scheduled(dayMs, startMs);
   measured.found([]);
-  expect(at(1)).toMatchObject({ state: 'none', text: 'The first is still to come' });
+  expect(at(1)).toMatchObject({ state: 'none', text: 'Waiting for the first scheduled backup' });
   expect(at(1.2)).toMatchObject({
     state: 'late',
-    text: 'There is no good backup, and another was due at 2026-01-02T02:24:00Z',
+    text: 'There is no successful backup; the next was due at 2026-01-02T02:24:00Z',
   });
   measured.over(ended('Completed', startMs + dayMs));
   expect(at(2)).toMatchObject({
-    ...{ state: 'good', text: 'The newest good backup is of 2026-01-02T00:00:00Z' },
+    ...{ state: 'good', text: 'The latest successful backup is from 2026-01-02T00:00:00Z' },
     ...{ lastGoodMs: startMs + dayMs, lastGoodBytes: 7, restorable: null },
   });
   measured.over(ended('Failed', 0, 'AccessDenied.'));
   expect(at(2)).toMatchObject({
     state: 'failed',
-    text: 'The last backup has failed: AccessDenied. The newest good backup is of 2026-01-02T00:00:00Z',
+    text: 'The last backup failed: AccessDenied. The latest successful backup is from 2026-01-02T00:00:00Z',
   });
   measured.over(ended('Partial', 0, 'partition 1 has no primary'));
   expect(at(2)).toMatchObject({ state: 'failed', text: expect.stringContaining('partial') as unknown });
@@ -54,7 +54,7 @@ it('reports the existing backups and the recovery window after a restart', () =>
   const log = Object.assign(new LogMeasurements(), { fromMs: startMs - dayMs, markedMs: startMs });
   expect(backupHealth({ backups: measured, log }, startMs + dayMs)).toMatchObject({
     state: 'good',
-    text: 'The newest good backup is of 2026-01-01T00:00:00Z; any time from 2025-12-31T00:00:00Z on is restorable',
+    text: 'The latest successful backup is from 2026-01-01T00:00:00Z; any time from 2025-12-31T00:00:00Z onward can be restored',
   });
 });
 

@@ -49,7 +49,7 @@ export interface Sketch {
 
 const noBackup: BackupSnapshot = {
   state: 'none',
-  text: 'No backups are made',
+  text: 'Backups are disabled',
   lastGoodMs: 0,
   lastGoodBytes: 0,
   restorable: null,

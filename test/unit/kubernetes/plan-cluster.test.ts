@@ -121,7 +121,7 @@ describe('volumes', () => {
     const claims = [claim(0), claim(1, { size: '20Gi' })];
     const told = (size: string) =>
       largerThanAsked(observed({ spec: { storage: { size } }, workers: [{}, {}], claims }));
-    expect(told('10Gi')).toEqual(['volume data-kv-worker-1 stays at 20Gi, above 10Gi: volumes never shrink']);
+    expect(told('10Gi')).toEqual(['PVC data-kv-worker-1 cannot shrink from 20Gi to 10Gi']);
     expect(told('20Gi')).toEqual([]);
     expect(planCluster(observed({ workers: [{}, {}], claims })).growth).toEqual([]);
   });

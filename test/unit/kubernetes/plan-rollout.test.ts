@@ -34,7 +34,7 @@ const rows: { name: string; sketch: Sketch; steps: string[]; awaited?: RegExp; s
     name: 'waits while a pod is missing',
     sketch: { workers: [old, { pod: 'none' }, {}, old] },
     steps: [],
-    awaited: /a pod of kv-worker-1/,
+    awaited: /the pod kv-worker-1 to be created/,
   },
   {
     name: 'waits while a worker is draining',
@@ -112,7 +112,7 @@ const rows: { name: string; sketch: Sketch; steps: string[]; awaited?: RegExp; s
     name: 'stalls when a new pod is broken',
     sketch: { workers: [{ pod: 'broken', state: 'lost' }, old, old, old], mark: 'kv-worker-0/before' },
     steps: [],
-    awaited: /kv-worker-0 does not work with the new settings: CrashLoopBackOff: back-off/,
+    awaited: /kv-worker-0 is failing after the update: CrashLoopBackOff: back-off/,
     stuck: true,
   },
   {

@@ -105,13 +105,13 @@ describe('BackupHealthy', () => {
 
 describe('a replication factor below three', () => {
   it.each([
-    [1, 'each is kept by 1 worker only'],
-    [2, 'each is kept by 2 workers only'],
+    [1, 'each partition has only 1 replica'],
+    [2, 'each partition has only 2 replicas'],
   ])('is reported when it is set to %i', (copies, expected) => {
     const { message, degraded, ...status } = told({ copies });
     expect(status).toMatchObject({ phase: 'Running', replicated: '8/8', full: 'True', bad: 'True' });
-    expect(message).toBe(`All 8 partitions are served, but ${expected}`);
-    expect(degraded).toMatch(/^All is as asked for, but each is kept by/);
+    expect(message).toBe(`All 8 partitions are available, but ${expected}`);
+    expect(degraded).toMatch(/^The cluster matches its spec, but each partition has only/);
   });
 });
 

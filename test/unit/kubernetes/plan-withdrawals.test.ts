@@ -22,7 +22,7 @@ describe('marking pods not ready', () => {
             type: 'Ready',
             status: 'False',
             reason: 'KvorumWorkerLost',
-            message: 'The operator cannot reach it',
+            message: 'The Kvorum operator cannot reach this worker',
             lastTransitionTime: '2026-01-01T01:00:00Z',
           },
         ],

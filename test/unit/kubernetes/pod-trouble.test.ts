@@ -17,13 +17,13 @@ it.each([
     what: 'has not been ready for a long time',
     created: 151,
     unready: 150,
-    awaited: /kv-worker-0 does not work with the new settings: it has not been ready for 150 s/,
+    awaited: /kv-worker-0 is failing after the update: it has not been ready for 150 s/,
   },
   {
     what: 'has no status from its kubelet yet',
     created: 150,
     unready: null,
-    awaited: /kv-worker-0 does not work with the new settings: it has not been ready for 150 s/,
+    awaited: /kv-worker-0 is failing after the update: it has not been ready for 150 s/,
   },
 ])(
   'an upgrade uses the time that a pod has not been ready when it $what',

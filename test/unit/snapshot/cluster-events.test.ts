@@ -45,9 +45,9 @@ describe('human-readable cluster events', () => {
     counts.fullyReplicated = 64;
     timers.advance(2_000);
     expect(told).toEqual([
-      '0 Warning WorkerUnreachable: worker-2 is lost: connection refused',
-      '1100 Warning Failover: 32 partitions got another primary within 331 ms',
-      '12000 Normal FullyReplicated: All 64 partitions are fully replicated, after 12.0 s',
+      '0 Warning WorkerUnreachable: worker-2 is unreachable: connection refused',
+      '1100 Warning Failover: 32 partitions failed over in 331 ms',
+      '12000 Normal FullyReplicated: All 64 partitions are fully replicated after 12.0 s',
     ]);
     timers.advance(100_000);
     expect(told).toHaveLength(3);
@@ -64,7 +64,7 @@ describe('human-readable cluster events', () => {
     }
     timers.advance(10_000);
     expect(told).toContain(
-      '10000 Normal ReplicaRebuildStarted: Copies of 8 partitions go to worker-4: worker-2 is down',
+      '10000 Normal ReplicaRebuildStarted: Building replicas of 8 partitions on worker-4: worker-2 is down',
     );
   });
 

@@ -76,10 +76,10 @@ describe('SnapshotFeed', () => {
     const first = feed.newest;
     const before = snapshot();
     scene.dead('a', 100);
-    log.add('Warning', 'WorkerUnreachable', 'a is lost');
+    log.add('Warning', 'WorkerUnreachable', 'a is unreachable');
     timers.advance(50);
     expect(snapshot().head.condition).toBe('unavailable');
-    expect(snapshot().events.map(({ text }) => text)).toEqual(['a is lost']);
+    expect(snapshot().events.map(({ text }) => text)).toEqual(['a is unreachable']);
     scene.dead('b', 100);
     timers.advance(2_000);
     const changes = feed.changesAfter(first) ?? [];
