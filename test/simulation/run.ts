@@ -209,9 +209,11 @@ class SeedRun {
     let difference: string | undefined = 'nothing yet';
     while (difference !== undefined) {
       if (scheduler.now >= until) throw new SimulationFailure('not whole', `${phase}: ${difference}`);
+      this.world.isQuiescing = scheduler.now > until - boundMs / 2;
       await this.pass(200);
       difference = look();
     }
+    this.world.isQuiescing = false;
     if (scheduler.tracing) this.world.note('run', `whole after ${phase}`);
   }
 

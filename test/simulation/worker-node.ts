@@ -194,7 +194,9 @@ export class WorkerRun implements Endpoint {
       world.restoration.heardRing(this, ring);
       this.gateway.ringChanged();
     });
-    this.worker.onBeforeCut(() => this.gateway.checkpointClocks());
+    this.worker.onBeforeCut(() => {
+      if (!world.isQuiescing) this.gateway.checkpointClocks();
+    });
     this.process.flush = () => this.flush();
   }
 

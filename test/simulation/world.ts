@@ -69,6 +69,11 @@ export class World {
   readonly archivedLog = new ArchivedLog(this);
   /** IDs of the local stores whose disks were wiped or rolled back. */
   readonly lostStores = new Set<string>();
+  /**
+   * Suppresses the clock checkpoint before each consistent cut. With a short log archive interval, these entries
+   * can keep the replicas from ever having applied their entire logs at the same time.
+   */
+  isQuiescing = false;
   /** IDs of the stale local stores, each of which must be quarantined. */
   readonly olderStores = new Set<string>();
   /**
