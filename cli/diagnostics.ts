@@ -19,18 +19,19 @@ export interface WorkerView {
 /** A status response from the controller or a worker. Some optional fields come only from the controller. */
 export interface StatusView {
   phase: string;
-  awaited?: string;
+  message?: string;
+  waitingFor?: string | null;
   workers: WorkerView[];
   partitions: {
     total: number;
     underReplicated: number;
     withoutQuorum: number;
-    fewCopies: number;
+    lowReplicationFactor: number;
     settling?: number;
   };
   /** Only a worker gives reasons, and only its own. */
   rejectedConfiguration?: { worker: string; kind: string; reason?: string }[];
-  seenBy: string;
+  reportedBy: string;
 }
 
 /** The controller's report on which workers are safe to restart. */
@@ -38,7 +39,7 @@ export interface RestartsView {
   summary: string;
   workers: { id: string; safe: boolean; withoutQuorum: number; reason: string }[];
   /** The state of the backups, if the controller reports it. */
-  backup?: { state: 'good' | 'late' | 'failed' | 'none' | 'unknown'; text: string };
+  backup?: { state: 'good' | 'late' | 'failed' | 'none' | 'unknown'; message: string };
 }
 
 export interface ExplainView {
@@ -48,11 +49,11 @@ export interface ExplainView {
   voters: { id: string; url?: string; reachable: boolean; lag?: number }[];
   learners: string[];
   quorum: number;
-  safe: boolean;
-  seenBy: string;
+  toleratesReplicaLoss: boolean;
+  reportedBy: string;
 }
 
-const awayStates = new Set(['lost', 'suspected', 'unreachable']);
+const awayStates = new Set(['suspected', 'unreachable']);
 
 /** Returns whether every partition has a quorum, so that all keys are available. */
 export function isUsable({ partitions }: StatusView): boolean {
@@ -63,7 +64,7 @@ export function statusFindings(status: StatusView): Finding[] {
   const { partitions, workers, phase } = status;
   const away = workers.filter(({ state }) => awayStates.has(state)).map(({ id }) => id);
   const awaits =
-    status.awaited ?? (away.length > 0 ? `${away.join(', ')} to return` : 'what the controller knows');
+    status.waitingFor ?? (away.length > 0 ? `${away.join(', ')} to return` : 'what the controller knows');
   const next = away[0] === undefined ? 'kvorum status' : logCommand(away[0]);
   const findings: Finding[] = [];
   if (partitions.total === 0) {
@@ -74,9 +75,9 @@ export function statusFindings(status: StatusView): Finding[] {
   } else if (partitions.underReplicated > (partitions.settling ?? 0)) {
     const fails = `${partitions.underReplicated} of ${partitions.total} partitions lack a copy; all can be used`;
     findings.push({ fails, awaits, next });
-  } else if (partitions.fewCopies > 0) {
+  } else if (partitions.lowReplicationFactor > 0) {
     findings.push({
-      fails: `${partitions.fewCopies} of ${partitions.total} partitions have fewer than three copies, and no more are asked for`,
+      fails: `${partitions.lowReplicationFactor} of ${partitions.total} partitions have fewer than three copies, and no more are asked for`,
       awaits: 'three workers, and a replication factor of three',
       next: isLaunched(workers[0]?.id)
         ? 'kvorum start --workers 3 --replication-factor 0    # once it is stopped'
@@ -109,7 +110,7 @@ function rejectionFindings({ rejectedConfiguration: all = [] }: StatusView): Fin
 export function backupFindings({ backup }: Pick<RestartsView, 'backup'>, { workers }: StatusView): Finding[] {
   if (backup?.state !== 'late' && backup?.state !== 'failed') return [];
   const next = isLaunched(workers[0]?.id) ? 'kvorum backup' : 'kubectl get kvorumbackups';
-  return [{ fails: `backups: ${backup.text}`, awaits: 'another good backup', next }];
+  return [{ fails: `backups: ${backup.message}`, awaits: 'another good backup', next }];
 }
 
 export function controllerAway(url: string): Finding {
@@ -129,12 +130,12 @@ export function explainFindings(view: ExplainView): Finding[] {
   const away = view.voters.filter(({ reachable }) => !reachable).map(({ id }) => id);
   const [first] = away;
   if (first === undefined) {
-    if (view.safe) return [];
+    if (view.toleratesReplicaLoss) return [];
     const fails = 'one more loss, and the key could not be written';
     return [{ fails, awaits: 'more copies', next: 'kvorum status' }];
   }
   const fails = isWritable(view)
-    ? `${away.join(', ')} cannot be reached; the key can be used${view.safe ? '' : ', until one more is lost'}`
+    ? `${away.join(', ')} cannot be reached; the key can be used${view.toleratesReplicaLoss ? '' : ', until one more is lost'}`
     : `the key can be neither read nor written: ${view.quorum} of its ${view.voters.length} copies are needed`;
   return [{ fails, awaits: `${away.join(', ')} to return, or to be replaced`, next: logCommand(first) }];
 }

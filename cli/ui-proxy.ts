@@ -123,7 +123,7 @@ export class PageProxy {
   private async activeFirst(controllers: readonly string[]): Promise<readonly string[]> {
     if (controllers.length < 2) return controllers;
     for (const url of controllers) {
-      const isActive = await this.fetch(`${url}/v1/safety`, AbortSignal.timeout(askMs)).then(
+      const isActive = await this.fetch(`${url}/v1/ring`, AbortSignal.timeout(askMs)).then(
         ({ ok }) => ok,
         () => false,
       );

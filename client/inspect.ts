@@ -23,7 +23,7 @@ export interface Placement {
   primary: string;
   voters: { id: string; reachable: boolean }[];
   /** True if the key would stay writable after the loss of another replica. */
-  safe: boolean;
+  toleratesReplicaLoss: boolean;
 }
 
 /** The authenticated identity of a client and its permissions, as returned by {@link whoami}. */

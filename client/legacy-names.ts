@@ -10,6 +10,7 @@ const legacyFields = Object.entries({
   base64: 'valueBase64',
   type: 'contentType',
   after: 'nextAfter',
+  safe: 'toleratesReplicaLoss',
 });
 
 /** Renames the fields of a row in place, unless it also has the current name. Returns the row. */

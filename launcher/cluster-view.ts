@@ -8,8 +8,8 @@ export interface WorkerView {
 }
 
 export interface ClusterView {
-  phase: string;
-  awaited: string;
+  message: string;
+  waitingFor: string | null;
   /** Whether every partition can be read and written. */
   isUsable: boolean;
   /** Whether every partition has at least three replicas, all in sync, so that any worker may fail. */
@@ -39,21 +39,24 @@ export async function readClusterView(controllerUrl: string): Promise<ClusterVie
 function viewOf(status: unknown): ClusterView | null {
   if (typeof status !== 'object' || status === null) return null;
   const {
-    phase,
-    awaited,
+    message,
+    waitingFor,
     partitions,
     workers,
     rejectedConfiguration = [],
   } = status as Record<string, unknown>;
   if (typeof partitions !== 'object' || partitions === null || !Array.isArray(workers)) return null;
-  const { total, withoutQuorum, fullyReplicated, fewCopies } = partitions as Record<string, number>;
+  const { total, withoutQuorum, fullyReplicated, lowReplicationFactor } = partitions as Record<
+    string,
+    number
+  >;
   const exists = total !== undefined && total > 0;
   return {
-    phase: String(phase),
-    awaited: String(awaited),
+    message: String(message),
+    waitingFor: typeof waitingFor === 'string' ? waitingFor : null,
     isUsable: exists && withoutQuorum === 0,
-    isSafe: exists && fullyReplicated === total && fewCopies === 0,
-    keepsFewCopies: exists && fewCopies !== 0,
+    isSafe: exists && fullyReplicated === total && lowReplicationFactor === 0,
+    keepsFewCopies: exists && lowReplicationFactor !== 0,
     workers: workers as WorkerView[],
     rejected: (rejectedConfiguration as { kind: string }[]).map(({ kind }) => kind),
   };

@@ -34,9 +34,9 @@ class Phase {
   of(view: ClusterView | null): string {
     if (view === null) return this.isKnown ? 'the controller does not answer' : 'starting';
     this.isKnown = true;
-    const { phase, awaited } = view;
-    if (awaited === 'nothing') return phase;
-    return phase === 'waiting' ? `waiting for ${awaited}` : `${phase}, waiting for ${awaited}`;
+    const { message, waitingFor } = view;
+    if (waitingFor === null) return message;
+    return `${message}, waiting for ${waitingFor}`;
   }
 }
 
@@ -57,10 +57,10 @@ class LineDisplay implements Display {
       this.shown.set(name, line);
       this.say(`${name.padEnd(12)} ${url}  pid ${line}`);
     }
-    const phase = this.phase.of(view);
-    if (phase === this.shownPhase) return;
-    this.shownPhase = phase;
-    this.say(`cluster      ${phase}`);
+    const message = this.phase.of(view);
+    if (message === this.shownPhase) return;
+    this.shownPhase = message;
+    this.say(`cluster      ${message}`);
   }
 
   say(text: string): void {

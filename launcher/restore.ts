@@ -101,14 +101,15 @@ function progress(): Display {
     show: (_processes, view) => {
       if (view === null || isEnding) return;
       if (view.isUsable) return void end(0, doneText());
-      const { awaited } = view;
-      const permanent = permanentFailureIn(awaited);
+      const { waitingFor } = view;
+      if (waitingFor === null) return;
+      const permanent = permanentFailureIn(waitingFor);
       if (permanent !== null) return void end(failureExitCode, `Nothing was restored: ${permanent}`);
       // Each retry clears the failure and repeats earlier states, so only a new state counts as progress.
-      const isNew = !told.has(awaited);
-      if (isNew) process.stdout.write(`waiting for ${awaited}\n`);
-      told.add(awaited);
-      const failure = failureIn(awaited);
+      const isNew = !told.has(waitingFor);
+      if (isNew) process.stdout.write(`waiting for ${waitingFor}\n`);
+      told.add(waitingFor);
+      const failure = failureIn(waitingFor);
       if (failure !== null) failingSince = Math.min(failingSince, performance.now());
       else if (isNew) failingSince = Infinity;
       if (failure !== null && performance.now() - failingSince >= patienceMs)

@@ -19,7 +19,7 @@ export interface ClientNeeds {
 
 export function welcomeText(
   processes: readonly Shown[],
-  view: Pick<ClusterView, 'phase' | 'awaited' | 'isSafe'>,
+  view: Pick<ClusterView, 'message' | 'waitingFor' | 'isSafe'>,
   folder: string,
   { hasRules = false, ca, container = '' }: ClientNeeds = {},
 ): string {
@@ -51,11 +51,14 @@ function quoted(file: string): string {
   return /^[\w./-]+$/.test(file) ? file : `'${file.replaceAll("'", `'\\''`)}'`;
 }
 
-function riskText(workers: number, { phase, awaited }: Pick<ClusterView, 'phase' | 'awaited'>): string {
+function riskText(
+  workers: number,
+  { message, waitingFor }: Pick<ClusterView, 'message' | 'waitingFor'>,
+): string {
   let remedy = '';
   if (workers < safeReplicationFactor) remedy = ' Three copies take three workers.';
-  else if (awaited === 'nothing') remedy = ' Start it with --replication-factor 0 to have three.';
-  return `Not every key has three copies: ${phase}.${remedy}`;
+  else if (waitingFor === null) remedy = ' Start it with --replication-factor 0 to have three.';
+  return `Not every key has three copies: ${message}.${remedy}`;
 }
 
 /** Returns the message printed when the cluster reaches three replicas after the welcome message. */

@@ -251,12 +251,13 @@ const nothingKnown: ClusterStatus = {
   epochCounter: 0,
   partitionCount: 0,
   replicationFactor: 0,
-  phase: 'waiting',
-  awaited: 'the Lease, which another operator holds',
+  phase: 'standby',
+  message: 'standing by',
+  waitingFor: 'the Lease, which another operator holds',
   workers: [],
   partitions: noPartitions,
-  acceptableLoss: null,
-  rollbackTo: null,
+  unconfirmedDataLoss: null,
+  minRollbackVersion: null,
 };
 
 function prepareOnKubernetes(): Start {

@@ -63,7 +63,16 @@ export interface StatusServerOptions {
 const noDataBrowser =
   'The workers serve the data browser, and none can be reached from here. ' +
   'Of a store on Kubernetes `kubectl kvorum ui` shows it beside this page.';
-const paths = ['/', '/v1/status', '/v1/safety', '/v1/ring', '/livez', '/readyz', '/startupz', '/metrics'];
+const paths = [
+  '/',
+  '/v1/status',
+  '/v1/restart-safety',
+  '/v1/ring',
+  '/livez',
+  '/readyz',
+  '/startupz',
+  '/metrics',
+];
 /** A short timeout is sufficient, because requests have little or no body. */
 const requestTimeoutMs = 5_000;
 
@@ -84,14 +93,14 @@ function createApp(options: StatusServerOptions): Express {
     json(response, {
       ...status,
       workers: workers.map((worker) => ({ ...worker, pid: source.pidOf(worker.id) })),
-      seenBy: id,
+      reportedBy: id,
       controller: { id, pid: process.pid },
     });
   });
-  get(app, '/v1/safety', (_request, response) => {
+  get(app, '/v1/restart-safety', (_request, response) => {
     const workers = source.safety();
     if (workers === null) throw new KvorumError('unavailable', 'This controller does not see the workers.');
-    json(response, { summary: restartText(workers), workers, backup: source.backup?.(), seenBy: id });
+    json(response, { summary: restartText(workers), workers, backup: source.backup?.(), reportedBy: id });
   });
   get(app, '/v1/ring', (_request, response) => {
     const ring = source.ring();

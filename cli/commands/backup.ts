@@ -18,6 +18,7 @@ import type { Ending } from '../exit-codes.js';
 import { say, writeData, writeJson } from '../output.js';
 import { endpointsOf, tokenOf } from '../connection/connection-options.js';
 import type { StoreOptions } from '../connection/connection-options.js';
+import { parseResponse } from '../connection/legacy-responses.js';
 import { sharedHelp } from './definition.js';
 import type { Run } from './definition.js';
 
@@ -29,10 +30,10 @@ interface Progress {
   id: string;
   phase: 'Running' | 'Verifying' | 'Completed' | 'Partial' | 'Failed';
   reason: string;
-  markMs: number | null;
-  endedAtMs: number;
+  recoveryPointMs: number | null;
+  completedAtMs: number;
   partitions: number;
-  archived: number;
+  partitionsCompleted: number;
   bytes: number;
 }
 
@@ -53,12 +54,12 @@ async function backup(options: BackupCommandOptions): Promise<Ending> {
     throw new UsageError('the workers do not say where the controller is: --controller does');
   const begun = await begin(controller, options);
   const ended = await follow(controller, begun);
-  const { id, phase, reason, markMs, bytes } = ended;
+  const { id, phase, reason, recoveryPointMs, bytes } = ended;
   if (options.output === 'json') await writeJson(ended);
   else if (phase !== 'Failed') await writeData(`${id}\n`);
   if (phase === 'Completed') {
     say(
-      `good: the store as it was at ${new Date(markMs ?? 0).toISOString()}, ${(bytes / 1e6).toFixed(1)} MB`,
+      `good: the store as it was at ${new Date(recoveryPointMs ?? 0).toISOString()}, ${(bytes / 1e6).toFixed(1)} MB`,
     );
     if (options.to !== undefined) say(`to see that it can be read: kvorum verify ${options.to}`);
     return 'done';
@@ -114,7 +115,7 @@ function credentialsFor(controller: string, options: StoreOptions): Record<strin
 async function follow(controller: string, begun: Progress): Promise<Progress> {
   let progress = begun;
   let heardAt = performance.now();
-  while (progress.endedAtMs === 0) {
+  while (progress.completedAtMs === 0) {
     await pause(pollMs);
     try {
       progress = await ask<Progress>(`${controller}${backupsPath}/${begun.id}`);
@@ -127,9 +128,10 @@ async function follow(controller: string, begun: Progress): Promise<Progress> {
   return progress;
 }
 
-function tell({ phase, archived, partitions }: Progress): void {
+function tell({ phase, partitionsCompleted, partitions }: Progress): void {
   if (!process.stderr.isTTY) return;
-  const text = phase === 'Running' ? `${archived} of ${partitions} partitions` : phase.toLowerCase();
+  const text =
+    phase === 'Running' ? `${partitionsCompleted} of ${partitions} partitions` : phase.toLowerCase();
   process.stderr.write(
     `\r\u001b[Kkvorum: ${text}${phase === 'Running' || phase === 'Verifying' ? '' : '\n'}`,
   );
@@ -146,7 +148,7 @@ async function ask<Answer>(url: string, body?: object, credentials = {}): Promis
   try {
     const signal = AbortSignal.timeout(askMs);
     reply = await fetch(url, { ...(body === undefined ? {} : post), signal, redirect: 'manual' });
-    answer = await reply.json();
+    answer = parseResponse(await reply.text());
   } catch (cause) {
     const facts = { code: 'no-response', applied: 'nothing', cause } as const;
     throw new UnavailableError(`No controller answers at ${url}: --controller says where it is`, facts);

@@ -1,6 +1,6 @@
 /** The `status` and `explain` commands, which report problems and suggest a next step for each. */
 import type { Command } from 'commander';
-import { KvorumError, UnavailableError } from '../../client/index.js';
+import { KvorumError, UnavailableError, UnsupportedError } from '../../client/index.js';
 import type { AgentFetch } from '../connection/http-agent-fetch.js';
 import { usualController } from '../connection/controller-discovery.js';
 import type { ControllerOptions } from '../connection/controller-discovery.js';
@@ -39,10 +39,12 @@ async function status(options: ControllerOptions): Promise<Ending> {
     ]);
     const titles = ['WORKER', 'URL', 'STATE', 'PRIMARIES', 'REPLICAS', restarts === null ? '' : 'RESTART'];
     const { backup } = restarts ?? {};
-    const newest = backup?.state === 'good' ? `${backup.text}\n` : '';
+    const newest = backup?.state === 'good' ? `${backup.message}\n` : '';
     const summary = restarts === null ? '' : `\n${restarts.summary}\n${newest}`;
     const table = `${tableOf([titles, ...rows])}${summary}`;
-    await writeData(`${view.phase}, as ${view.seenBy} sees it\n\n${table}${textOf(findings)}`);
+    await writeData(
+      `${view.message ?? view.phase}, as ${view.reportedBy} sees it\n\n${table}${textOf(findings)}`,
+    );
   }
   return isUsable(view) ? 'done' : 'no';
 }
@@ -84,8 +86,14 @@ async function readRestarts(
   timeout: number,
   fetch?: AgentFetch,
 ): Promise<RestartsView | null> {
+  const read = async (path: string) =>
+    (await readControllerView<RestartsView>(await controllers(), path, timeout, fetch)).view;
   try {
-    return (await readControllerView<RestartsView>(await controllers(), '/v1/safety', timeout, fetch)).view;
+    return await read('/v1/restart-safety').catch((error: unknown) => {
+      // The path of release 0.2.0.
+      if (error instanceof UnsupportedError) return read('/v1/safety');
+      throw error;
+    });
   } catch (error) {
     // The controller is unreachable.
     if (error instanceof KvorumError) return null;
@@ -106,7 +114,7 @@ async function explain(key: string, options: StoreOptions): Promise<Ending> {
       lag === undefined ? '' : String(lag),
     ]);
     const table = tableOf([['COPY', 'URL', 'ROLE', 'REACHABLE', 'ENTRIES BEHIND'], ...rows]);
-    const place = `${JSON.stringify(view.key)} lies in partition ${view.partition}, as ${view.seenBy} sees it`;
+    const place = `${JSON.stringify(view.key)} lies in partition ${view.partition}, as ${view.reportedBy} sees it`;
     await writeData(`${place}\n\n${table}${textOf(findings)}`);
   }
   return isWritable(view) ? 'done' : 'no';

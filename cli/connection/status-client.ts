@@ -3,6 +3,7 @@ import { AccessError, InvalidRequestError, UnavailableError, UnsupportedError } 
 import type { KvorumError } from '../../client/index.js';
 import type { AgentFetch } from './http-agent-fetch.js';
 import { tokenOf } from './connection-options.js';
+import { parseResponse } from './legacy-responses.js';
 
 export interface Seen<View> {
   url: string;
@@ -58,10 +59,13 @@ async function ask<View>(fetch: AgentFetch, url: string, limitMs: number): Promi
     const init = { method: 'GET', headers, signal, redirect: 'manual', cache: 'no-store' } as const;
     const reply = await fetch(url, init);
     status = reply.status;
-    view = await reply.json().catch((error: unknown) => {
-      if (error instanceof SyntaxError) return null;
-      throw error;
-    });
+    view = await reply
+      .text()
+      .then(parseResponse)
+      .catch((error: unknown) => {
+        if (error instanceof SyntaxError) return null;
+        throw error;
+      });
   } catch (cause) {
     const { message } = ((cause as Error).cause ?? {}) as Partial<Error>;
     if (message === 'bad port') {
@@ -74,8 +78,8 @@ async function ask<View>(fetch: AgentFetch, url: string, limitMs: number): Promi
     code?: string;
     detail?: string;
   };
-  // Status responses contain `seenBy`, and `/v1/whoami` responses contain `subject`.
-  const isView = typeof view === 'object' && view !== null && ('seenBy' in view || 'subject' in view);
+  // Status responses contain `reportedBy`, and `/v1/whoami` responses contain `subject`.
+  const isView = typeof view === 'object' && view !== null && ('reportedBy' in view || 'subject' in view);
   if (status === 200 && isView) return view as View;
   const facts = { code, applied: 'nothing' } as const;
   return new (classOf(status, code))(`${detail} (${status} ${code}, at ${url})`, facts);

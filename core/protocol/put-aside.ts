@@ -11,19 +11,19 @@ export interface PutAsideStore {
 }
 
 export interface PutAsideTotals {
-  stores: number;
+  count: number;
   bytes: number;
   /**
    * Number of local stores that are retained for manual review, because they may hold the only copy of some
    * data.
    */
-  keptStores: number;
-  keptBytes: number;
+  retainedCount: number;
+  retainedBytes: number;
 }
 
 /** Returns the count and total size of quarantined local stores. */
 export function putAsideTotals(found: readonly PutAsideStore[]): PutAsideTotals {
   const kept = found.filter(({ isKept }) => isKept);
   const sum = (stores: readonly PutAsideStore[]) => stores.reduce((total, { bytes }) => total + bytes, 0);
-  return { stores: found.length, bytes: sum(found), keptStores: kept.length, keptBytes: sum(kept) };
+  return { count: found.length, bytes: sum(found), retainedCount: kept.length, retainedBytes: sum(kept) };
 }

@@ -67,7 +67,7 @@ export function isLossAccepted({ epoch, primary }: PartitionRecord): boolean {
 }
 
 /** Returns the earliest release to which the cluster can be rolled back. */
-export function rollbackTo({ formatVersion }: RingRecord): string {
+export function minRollbackVersion({ formatVersion }: RingRecord): string {
   return releaseOfFormat(formatVersion);
 }
 

@@ -5,11 +5,11 @@
 import type { WorkerId } from '../ring/ring-record.js';
 
 /**
- * The overall health of the cluster. `fewCopies` means healthy, but with a replication factor below 3.
+ * The overall health of the cluster. `lowReplicationFactor` means healthy, but with a replication factor below 3.
  * `standby` means that another operator is active and this one has no information about the workers.
  */
 export type Condition =
-  'starting' | 'healthy' | 'fewCopies' | 'repairing' | 'unavailable' | 'stopped' | 'standby';
+  'starting' | 'healthy' | 'lowReplicationFactor' | 'repairing' | 'unavailable' | 'stopped' | 'standby';
 
 /** The backup status of the cluster. */
 export interface BackupSnapshot {
@@ -19,12 +19,12 @@ export interface BackupSnapshot {
    */
   state: 'good' | 'late' | 'failed' | 'none' | 'unknown';
   /** A one-sentence message without a final period. */
-  text: string;
+  message: string;
   /** Recovery point of the latest successful backup, or 0 if there is none. */
-  lastGoodMs: number;
-  lastGoodBytes: number;
+  lastSuccessAtMs: number;
+  lastSuccessBytes: number;
   /** The point-in-time recovery window, or null if only full backups can be restored. */
-  restorable: { fromMs: number; toMs: number } | null;
+  recoveryWindow: { fromMs: number; toMs: number } | null;
 }
 
 /** The cluster-wide part of a snapshot. */
@@ -39,15 +39,15 @@ export interface ClusterHead {
   epochCounter: number;
   partitionCount: number;
   replicationFactor: number;
-  /** The controller's current activity. `awaited` is what it is waiting for, or 'nothing'. */
-  phase: string;
-  awaited: string;
+  /** The controller's current activity. `waitingFor` is what it is waiting for, or null. */
+  message: string;
+  waitingFor: string | null;
   counts: {
     total: number;
     fullyReplicated: number;
     underReplicated: number;
     withoutQuorum: number;
-    fewCopies: number;
+    lowReplicationFactor: number;
     moving: number;
   };
   /** Estimated time until all partitions are fully replicated, in milliseconds, or null if unknown. */
@@ -58,7 +58,7 @@ export interface ClusterHead {
   backup?: BackupSnapshot;
 }
 
-export type WorkerState = 'starting' | 'ready' | 'suspected' | 'lost' | 'leaving' | 'draining';
+export type WorkerState = 'starting' | 'ready' | 'suspected' | 'unreachable' | 'leaving' | 'draining';
 
 /** Whether it is safe to restart a worker now. */
 export interface RestartSnapshot {

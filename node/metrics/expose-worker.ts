@@ -34,10 +34,10 @@ export function exposeWorker(metrics: Metrics, shown: ShownWorker): void {
   metrics.gauge(replicationMetrics.leaving, () => (shown.isLeaving() ? 1 : 0));
   metrics.gauge(storageMetrics.diskFull, () => (worker.isDiskFull() ? 1 : 0));
   metrics.gauge(storageMetrics.putAside, () => {
-    const { bytes, keptBytes } = worker.putAside;
+    const { bytes, retainedBytes } = worker.putAside;
     return [
-      [{ kind: 'reclaimable' }, bytes - keptBytes],
-      [{ kind: 'retained' }, keptBytes],
+      [{ kind: 'reclaimable' }, bytes - retainedBytes],
+      [{ kind: 'retained' }, retainedBytes],
     ];
   });
   metrics.gauge(accessMetrics.configurationRejected, () =>

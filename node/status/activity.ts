@@ -16,8 +16,8 @@ export interface DiskUsage {
 
 export interface Activity {
   worker: string;
-  /** The run ID of the worker. The counts restart with each boot. */
-  run: string;
+  /** Identifies this start of the worker. The counts restart with each boot. */
+  bootId: string;
   slotMs: number;
   /**
    * Statistics of the writes that this worker received from clients, regardless of which primary served them.
@@ -39,7 +39,7 @@ export interface ActivitySource {
 export async function readActivity(source: ActivitySource, since: number): Promise<Activity> {
   const { worker, run, folder, latency, wall } = source;
   const slots = latency.from(since, wall());
-  return { worker, run, slotMs, slots, disk: await readDiskUsage(folder) };
+  return { worker, bootId: run, slotMs, slots, disk: await readDiskUsage(folder) };
 }
 
 async function readDiskUsage(folder: string): Promise<DiskUsage | null> {

@@ -27,7 +27,7 @@ export async function askPrimary(
   try {
     const question = { url: `${url}/v1/explain?${query.toString()}`, headers: { [ownViewField]: 'true' } };
     const seen = (await askProcess(keys, { ...question, timeoutMs, bytesMax })) as Explanation;
-    return seen.seenBy === own.primary && seen.primary === own.primary ? seen : null;
+    return seen.reportedBy === own.primary && seen.primary === own.primary ? seen : null;
   } catch {
     return null;
   }

@@ -23,7 +23,7 @@ export interface Views {
   activity(since: number): Promise<Activity>;
 }
 
-export type WorkerState = 'up' | 'unreachable' | 'draining';
+export type WorkerState = 'ready' | 'unreachable' | 'draining';
 
 export interface WorkerView {
   id: WorkerId;
@@ -44,7 +44,7 @@ export interface PartitionTotals {
   /** Partitions with too few reachable voters, or with a stalled reconfiguration. */
   withoutQuorum: number;
   /** Partitions with fewer than three voters, regardless of the configured replication factor. */
-  fewCopies: number;
+  lowReplicationFactor: number;
   /** Partitions that are being reconfigured or are rebuilding a replica. */
   moving: number;
 }
@@ -59,11 +59,11 @@ export interface StatusView {
   workers: WorkerView[];
   partitions: PartitionTotals;
   /** The quarantined local stores of the responding worker. */
-  putAside: PutAsideTotals;
+  quarantine: PutAsideTotals;
   /** The configuration that the responding worker rejects. Omitted if there is none. */
   rejectedConfiguration?: (Rejection & { worker: WorkerId })[];
   /** The worker that produced this response. */
-  seenBy: WorkerId;
+  reportedBy: WorkerId;
 }
 
 export interface VoterView {
@@ -84,8 +84,8 @@ export interface Explanation {
   /** Number of voters that must store a write before it is acknowledged. */
   quorum: number;
   /** True if the key would remain writable after the loss of one more voter. */
-  safe: boolean;
-  seenBy: WorkerId;
+  toleratesReplicaLoss: boolean;
+  reportedBy: WorkerId;
 }
 
 /** Request header that asks for the receiving worker's own view, without consulting the primary. */
@@ -118,21 +118,21 @@ const noPartitions: Readonly<PartitionTotals> = {
   fullyReplicated: 0,
   underReplicated: 0,
   withoutQuorum: 0,
-  fewCopies: 0,
+  lowReplicationFactor: 0,
   moving: 0,
 };
 
 export function statusView(ring: RingRecord | null, perspective: Perspective): StatusView {
   const rejections = (perspective.rejections?.() ?? []).map((one) => ({ worker: perspective.id, ...one }));
   const rejected = rejections.length === 0 ? {} : { rejectedConfiguration: rejections };
-  const own = { putAside: perspective.putAside, ...rejected, seenBy: perspective.id };
+  const own = { quarantine: perspective.putAside, ...rejected, reportedBy: perspective.id };
   const partitions = { ...noPartitions };
   if (ring === null) return { ringVersion: 0, phase: 'starting', workers: [], partitions, ...own };
   const workers = new Map<WorkerId, WorkerView>();
   for (const [id, member] of Object.entries(ring.members)) {
     const url = httpUrl(member.host, member.clientPort, perspective.isSecure);
     const up = isReachable(perspective, id);
-    const state = !up ? 'unreachable' : member.state === 'draining' ? 'draining' : 'up';
+    const state = !up ? 'unreachable' : member.state === 'draining' ? 'draining' : 'ready';
     const pid = id === perspective.id ? perspective.pid : (perspective.pidOf?.(id) ?? null);
     workers.set(id, { id, url, pid, state, zone: member.zone, primaries: 0, replicas: 0 });
   }
@@ -147,8 +147,8 @@ export function statusView(ring: RingRecord | null, perspective: Perspective): S
       if (worker !== undefined) worker.replicas += 1;
     }
   }
-  const { total, fullyReplicated, withoutQuorum, fewCopies } = partitions;
-  const isSafe = fullyReplicated === total && fewCopies === 0;
+  const { total, fullyReplicated, withoutQuorum, lowReplicationFactor } = partitions;
+  const isSafe = fullyReplicated === total && lowReplicationFactor === 0;
   const phase = withoutQuorum > 0 ? 'unavailable' : isSafe ? 'ready' : 'degraded';
   return { ringVersion: ring.version, phase, workers: [...workers.values()], partitions, ...own };
 }
@@ -167,7 +167,7 @@ function countPartition(
   if (usable < commitQuorum(record.voters.length)) totals.withoutQuorum += 1;
   if (usable >= replicationFactor) totals.fullyReplicated += 1;
   else totals.underReplicated += 1;
-  if (record.voters.length < safeReplicationFactor) totals.fewCopies += 1;
+  if (record.voters.length < safeReplicationFactor) totals.lowReplicationFactor += 1;
   if (record.attempt !== record.epoch || record.learners.length > 0) totals.moving += 1;
 }
 
@@ -188,8 +188,8 @@ export function explainKey(ring: RingRecord, key: Uint8Array, perspective: Persp
     }),
     learners: record.learners.map((learner) => learner.id),
     quorum,
-    safe: reachableVoters(record, perspective) > quorum,
-    seenBy: perspective.id,
+    toleratesReplicaLoss: reachableVoters(record, perspective) > quorum,
+    reportedBy: perspective.id,
   };
 }
 

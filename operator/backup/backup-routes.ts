@@ -6,6 +6,8 @@
 import path from 'node:path';
 import express from 'express';
 import type { Express } from 'express';
+import type { BackupSummary } from '../../core/backup/backup-message.js';
+import type { BackupProgress } from '../../core/backup/backup-run.js';
 import { encryptedTo, formatTarget, parseTarget } from '../../core/backup/target-spec.js';
 import type { TargetSpec } from '../../core/backup/target-spec.js';
 import { KvorumError } from '../../core/errors.js';
@@ -48,22 +50,40 @@ export function addBackupRoutes(app: Express, options: BackupRoutesOptions, logg
     if ('refused' in begun) throw new KvorumError('unavailable', begun.refused);
     logger.info('backup requested', { subject, address, id: begun.id, target: formatTarget(target) });
     response.status(202);
-    json(response, backups.progress(begun.id) ?? begun);
+    const progress = backups.progress(begun.id);
+    json(response, progress === null ? begun : backupJson(progress));
   });
   app.get('/v1/backups', (_request, response) => {
     const { current, recent } = backups;
     response.set('Cache-Control', 'no-store');
-    const { restorable } = options.log;
     const target = options.target === null ? null : formatTarget(options.target);
-    const stored = scheduled?.stored?.backups ?? null;
-    json(response, { clusterId: options.clusterId, target, current, recent, stored, restorable });
+    json(response, {
+      clusterId: options.clusterId,
+      target,
+      current: current === null ? null : backupJson(current),
+      recent: recent.map(backupJson),
+      stored: scheduled?.stored?.backups.map(backupJson) ?? null,
+      recoveryWindow: options.log.restorable,
+    });
   });
   refuseOtherMethods(app, '/v1/backups', 'GET, HEAD, POST');
   get(app, '/v1/backups/:id', (request, response) => {
     const progress = backups.progress(String(request.params.id));
     if (progress === null) throw new KvorumError('unknown-path', 'This controller knows of no such backup.');
-    json(response, progress);
+    json(response, backupJson(progress));
   });
+}
+
+/** Returns the JSON form of a backup. Its internal field names are those of the manifest format. */
+function backupJson(backup: (BackupProgress | BackupSummary) & { archived?: number }): object {
+  const { begunAtMs, endedAtMs, markMs, archived, ...others } = backup;
+  return {
+    ...others,
+    startedAtMs: begunAtMs,
+    completedAtMs: endedAtMs,
+    recoveryPointMs: markMs,
+    partitionsCompleted: archived,
+  };
 }
 
 /**

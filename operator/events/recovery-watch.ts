@@ -57,7 +57,7 @@ export class RecoveryWatch {
     this.disturbedAt = null;
     const subject = counts.total === 1 ? 'The partition is' : `All ${partitionsText(counts.total)} are`;
     const after = `after ${durationText(tookMs)}`;
-    if (counts.fewCopies === 0)
+    if (counts.lowReplicationFactor === 0)
       this.tell('Normal', 'FullyReplicated', `${subject} fully replicated ${after}`);
     else this.tell('Normal', 'Repaired', `${subject} in sync ${after}, with fewer than three replicas`);
   }

@@ -27,7 +27,7 @@ export const clusterMetrics = {
       'in-sync replicas than configured.',
     { state: ['fully_replicated', 'under_replicated', 'without_quorum'] },
   ),
-  fewCopies: gauge(
+  lowReplicationFactor: gauge(
     'kvorum_cluster_partitions_low_replication_factor',
     'Partitions with fewer than three replicas, regardless of the configured replication factor.',
   ),
@@ -39,7 +39,7 @@ export const clusterMetrics = {
     'kvorum_cluster_workers',
     'Workers by state. suspected: missed heartbeats and is being probed; unreachable: declared dead; ' +
       'leaving: about to restart; draining: being removed.',
-    { state: ['starting', 'ready', 'suspected', 'lost', 'leaving', 'draining'] },
+    { state: ['starting', 'ready', 'suspected', 'unreachable', 'leaving', 'draining'] },
   ),
   heartbeatAge: gauge(
     'kvorum_cluster_worker_heartbeat_age_seconds',

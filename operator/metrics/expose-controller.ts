@@ -71,7 +71,10 @@ function exposeCluster(metrics: Metrics, look: () => Seen): void {
       [{ state: 'without_quorum' }, counts?.withoutQuorum ?? 0],
     ];
   });
-  metrics.gauge(clusterMetrics.fewCopies, () => look().status?.partitions.fewCopies ?? 0);
+  metrics.gauge(
+    clusterMetrics.lowReplicationFactor,
+    () => look().status?.partitions.lowReplicationFactor ?? 0,
+  );
   metrics.gauge(clusterMetrics.moving, () => look().status?.partitions.moving ?? 0);
   metrics.gauge(clusterMetrics.workers, () => {
     const counts = new Map<string, number>();

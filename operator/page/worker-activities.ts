@@ -144,7 +144,8 @@ interface ParsedActivity {
 
 /** Parses a `/v1/activity` response. Returns null if it does not have the format of this release. */
 export function parseActivity(value: unknown): ParsedActivity | null {
-  const { run, slotMs: length, slots, disk } = fieldsOf(value);
+  // Workers of release 0.2.0 send `run` instead of `bootId`.
+  const { run: legacyId, bootId: run = legacyId, slotMs: length, slots, disk } = fieldsOf(value);
   if (typeof run !== 'string' || run.length > 128 || length !== slotMs) return null;
   if (!Array.isArray(slots) || slots.length > slotsMax) return null;
   const parsed = slots.map(parseSlot);

@@ -50,7 +50,7 @@ function Header() {
         <p class="note who">
           <span>{identity.value.subject}</span>{' '}
           <button type="button" class="plain-button" onClick={forgetToken}>
-            Forget the token
+            Sign out
           </button>
         </p>
       ) : null}

@@ -43,12 +43,12 @@ export function ConflictView({ open, conflict }: { open: OpenKey; conflict: Conf
           value={current?.bytes ?? null}
         >
           <button type="button" onClick={keepTheirs}>
-            Leave it so
+            Keep current value
           </button>
         </Side>
         <Side title="Yours" value={draft?.bytes ?? null}>
           <button type="button" onClick={() => void keepMine()} disabled={open.isWriting.value}>
-            {draft === null ? 'Delete it all the same' : 'Store yours'}
+            {draft === null ? 'Delete anyway' : 'Overwrite'}
           </button>
         </Side>
       </div>

@@ -90,7 +90,7 @@ function PrefixField({ prefix }: { prefix: string }) {
   };
   return (
     <form class="prefix" role="search" onSubmit={submit}>
-      <label for="prefix">Begin with</label>
+      <label for="prefix">Prefix</label>
       <input
         id="prefix"
         ref={field}
@@ -116,7 +116,9 @@ function PrefixField({ prefix }: { prefix: string }) {
 function Rows({ folder }: { folder: Folder }) {
   const { rows, prefix, after, isPartial } = folder;
   if (rows.length === 0) {
-    return <p class="quiet empty">{isPartial ? 'You may read no keys here.' : 'No keys begin so.'}</p>;
+    return (
+      <p class="quiet empty">{isPartial ? 'You may read no keys here.' : 'No keys match this prefix.'}</p>
+    );
   }
   // Make the list a single tab stop, so that reaching the value does not take 100 Tab presses.
   const stop = Math.max(0, rows.findIndex(isOpen));

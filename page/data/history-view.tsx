@@ -14,7 +14,7 @@ export function HistoryView({ open }: { open: OpenKey }) {
     return (
       <p class="history">
         <button type="button" class="plain-button" onClick={() => void open.readVersions()}>
-          Earlier versions
+          History
         </button>
       </p>
     );
@@ -74,7 +74,7 @@ function Past({ open, stored, over }: { open: OpenKey; stored: Stored; over: () 
       <p class="actions">
         {mayChange(rules.value, 'write', open.key) ? (
           <button type="button" onClick={() => void putBack()} disabled={open.isWriting.value}>
-            Put this back
+            Restore this version
           </button>
         ) : null}
         <button type="button" onClick={over}>

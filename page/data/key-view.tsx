@@ -67,7 +67,7 @@ function Taken({ open }: { open: OpenKey }) {
     <p class="taken" role="status">
       Stored.{' '}
       <button type="button" class="plain-button" onClick={() => void open.put(taken)}>
-        Take it back
+        Undo
       </button>
     </p>
   );
@@ -112,7 +112,7 @@ function Facts({ open }: { open: OpenKey }) {
       <Fact name="type">{type}</Fact>
       <Fact name="size">{bytes(stored.bytes.length)}</Fact>
       <Fact name="version">{version}</Fact>
-      {endsIn === null ? null : <Fact name="ends in">{duration(1_000 * endsIn)}</Fact>}
+      {endsIn === null ? null : <Fact name="expires in">{duration(1_000 * endsIn)}</Fact>}
       {home === null ? null : (
         <Fact name="lives">
           partition {home.partition}, {home.primary}

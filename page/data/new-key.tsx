@@ -53,7 +53,7 @@ export function NewKey() {
         </label>
         <ValueFields text="" lineEnd={'\n'} type="text/plain" changed={(values) => (given.value = values)} />
         <label class="field short">
-          <span>Ends by itself after (seconds)</span>
+          <span>TTL (seconds)</span>
           <input type="number" ref={ttl} min={1} placeholder="never" />
         </label>
         {problem.value === '' ? null : (

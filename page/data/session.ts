@@ -38,7 +38,7 @@ export function handleError(error: unknown): string {
     identity.value = null;
     tokenWanted.value = hasToken.peek()
       ? 'The store does not know this token, or does not know it any more.'
-      : 'The store asks who you are.';
+      : 'Authentication required.';
   }
   return error.message;
 }

@@ -10,7 +10,7 @@ export function TokenForm() {
   };
   return (
     <form class="card token" onSubmit={submit}>
-      <h2>Who are you?</h2>
+      <h2>Sign in</h2>
       <p id="token-why" role="status">
         {tokenWanted.value}
       </p>
@@ -29,7 +29,7 @@ export function TokenForm() {
         It is kept in the memory of this page alone: a reload asks again.
       </p>
       <button type="submit" class="main-button">
-        Look at the data
+        Continue
       </button>
     </form>
   );

@@ -8,7 +8,7 @@ import { conditionWords } from './state-words.js';
 
 const glyphs: Record<Condition, string> = {
   healthy: 'M8 1a7 7 0 1 1 0 14A7 7 0 1 1 8 1ZM6.9 11.2L12 6.1L10.9 5L6.9 9L5.1 7.2L4 8.3Z',
-  fewCopies: 'M8 1a7 7 0 1 1 0 14A7 7 0 1 1 8 1ZM8 3v10A5 5 0 0 0 8 3Z',
+  lowReplicationFactor: 'M8 1a7 7 0 1 1 0 14A7 7 0 1 1 8 1ZM8 3v10A5 5 0 0 0 8 3Z',
   repairing: 'M8 1a7 7 0 1 1 0 14A7 7 0 1 1 8 1ZM8 3v10A5 5 0 0 0 8 3Z',
   unavailable: 'M8 1L15.5 14.6H0.5ZM7.1 5.6h1.8v4.6H7.1ZM7.1 11.2h1.8V13H7.1Z',
   stopped: 'M5 1h6l4 4v6l-4 4H5l-4-4V5ZM7.1 4h1.8v5H7.1ZM7.1 10.4h1.8v1.8H7.1Z',
@@ -29,7 +29,7 @@ export const titleText = computed(() => (isLost.value ? 'No connection' : condit
 /** Separate signal so that screen readers announce condition changes, not every numeric update. */
 const condition = computed(() => (isKnown.value ? head.value.condition : null));
 const announcement = computed(() =>
-  condition.value === null ? '' : `${conditionWords[condition.value]}: ${head.peek().phase}`,
+  condition.value === null ? '' : `${conditionWords[condition.value]}: ${head.peek().message}`,
 );
 
 export function Head() {
@@ -39,7 +39,7 @@ export function Head() {
         <p class="condition">
           {isKnown.value ? <Glyph path={glyphs[head.value.condition]} /> : null}
           <strong>{conditionText.value}</strong>
-          <span id="phase">{isKnown.value ? phaseText(head.value) : 'to the controller'}</span>
+          <span id="message">{isKnown.value ? phaseText(head.value) : 'to the controller'}</span>
         </p>
         {isKnown.value ? <Facts /> : null}
         <Link />
@@ -52,11 +52,11 @@ export function Head() {
   );
 }
 
-function phaseText({ condition: name, phase, awaited }: ClusterHead): string {
+function phaseText({ condition: name, message, waitingFor }: ClusterHead): string {
   // The banner shows the reason.
   if (name === 'stopped') return '';
-  if (awaited === 'nothing') return phase;
-  return phase === 'waiting' ? `waiting for ${awaited}` : `${phase}, waiting for ${awaited}`;
+  if (waitingFor === null) return message;
+  return `${message}, waiting for ${waitingFor}`;
 }
 
 function Facts() {
@@ -98,5 +98,5 @@ function bannerText(): string {
       : 'The controller does not answer. Trying again …';
   }
   const isStopped = isKnown.value && head.value.condition === 'stopped';
-  return isStopped ? `The controller decides nothing more: ${head.value.awaited}` : '';
+  return isStopped ? `Controller halted: ${head.value.waitingFor ?? ''}` : '';
 }

@@ -13,7 +13,7 @@ import { count, duration, listed } from '../parts/words.js';
 export const conditionWords: Record<Condition, string> = {
   starting: 'Starting',
   healthy: 'Healthy',
-  fewCopies: 'Few copies',
+  lowReplicationFactor: 'Low replication factor',
   repairing: 'Repairing',
   unavailable: 'Unavailable',
   stopped: 'Stopped',
@@ -26,8 +26,8 @@ export const partitionWords: Record<PartitionState, string> = {
   under: 'under-replicated',
   leaderless: 'failing over',
   noQuorum: 'without quorum',
-  unheard: 'not heard yet',
-  new: 'being made',
+  unheard: 'unknown',
+  new: 'initializing',
 };
 
 /** Partition states in order of increasing severity. */
@@ -45,7 +45,7 @@ export const workerWords: Record<WorkerState, string> = {
   starting: 'starting',
   ready: 'ready',
   suspected: 'suspected',
-  lost: 'lost',
+  unreachable: 'unreachable',
   leaving: 'leaving',
   draining: 'draining',
 };
@@ -127,6 +127,6 @@ export function shareOf({ kind, partitions: many, done, elapsedMs, remainingMs }
 }
 
 /** Describes the backup status and the age of the last successful backup. `now` is the controller's time. */
-export function backupText({ lastGoodMs, text }: BackupSnapshot, now: number): string {
-  return lastGoodMs === 0 ? `${text}.` : `${duration(now - lastGoodMs)} old. ${text}.`;
+export function backupText({ lastSuccessAtMs, message }: BackupSnapshot, now: number): string {
+  return lastSuccessAtMs === 0 ? `${message}.` : `${duration(now - lastSuccessAtMs)} old. ${message}.`;
 }

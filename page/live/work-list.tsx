@@ -28,7 +28,7 @@ function leftText({ counts, remainingMs }: ClusterHead): string {
   return left === 0 ? '' : `${partitions(left)} to go${rest}`;
 }
 
-function restingText({ condition, awaited }: ClusterHead): string {
+function restingText({ condition, waitingFor }: ClusterHead): string {
   if (condition === 'stopped') return 'Nothing';
-  return awaited === 'nothing' ? 'Nothing: every replica is where it should be.' : `Waiting for ${awaited}`;
+  return waitingFor === null ? 'Nothing: every replica is where it should be.' : `Waiting for ${waitingFor}`;
 }

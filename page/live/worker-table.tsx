@@ -14,7 +14,7 @@ const glyphs: Record<WorkerState, string> = {
   starting:
     'M8 2.8a5.2 5.2 0 1 1 0 10.4a5.2 5.2 0 1 1 0-10.4ZM8 4.6a3.4 3.4 0 1 0 0 6.8a3.4 3.4 0 1 0 0-6.8Z',
   suspected: 'M8 1.5L15 14.2H1ZM7.2 6h1.6v4H7.2ZM7.2 11h1.6v1.6H7.2Z',
-  lost: 'M3.6 2L8 6.4L12.4 2L14 3.6L9.6 8L14 12.4L12.4 14L8 9.6L3.6 14L2 12.4L6.4 8L2 3.6Z',
+  unreachable: 'M3.6 2L8 6.4L12.4 2L14 3.6L9.6 8L14 12.4L12.4 14L8 9.6L3.6 14L2 12.4L6.4 8L2 3.6Z',
   leaving: 'M2 7h7V3.4L14.4 8L9 12.6V9H2Z',
   draining: 'M7 2h2v7h3.6L8 14.4L3.4 9H7Z',
 };
@@ -111,7 +111,7 @@ function Row({ worker, index }: { worker: WorkerSnapshot; index: number }) {
       <Cell name="replicas">
         <Bar value={worker.replicas} most={most('replicas')} />
       </Cell>
-      <Cell name="lag" mark={worker.behind > 0 && state !== 'lost' ? 'kept' : ''}>
+      <Cell name="lag" mark={worker.behind > 0 && state !== 'unreachable' ? 'kept' : ''}>
         {lagOf(worker)}
       </Cell>
       <Cell name="writes">{writesPerSecond === null ? minus : count(writesPerSecond)}</Cell>
@@ -121,7 +121,7 @@ function Row({ worker, index }: { worker: WorkerSnapshot; index: number }) {
       <Heard index={index} />
       <Cell name="restart" mark={restart.safe ? '' : 'kept'}>
         {/* A worker that is not serving can be restarted at any time. */}
-        {['lost', 'starting', 'leaving'].includes(state) ? minus : restart.safe ? 'safe' : 'not now'}
+        {['unreachable', 'starting', 'leaving'].includes(state) ? minus : restart.safe ? 'safe' : 'not now'}
       </Cell>
     </tr>
   );
@@ -161,7 +161,7 @@ function Bar({ value, most }: { value: number; most: number }) {
 }
 
 function lagOf({ state, behind, lagEntries }: WorkerSnapshot): string {
-  if (state === 'lost' || state === 'starting') return minus;
+  if (state === 'unreachable' || state === 'starting') return minus;
   if (behind === 0) return lagEntries === 0 ? 'level' : count(lagEntries);
   return `${count(behind)} behind`;
 }
@@ -169,7 +169,7 @@ function lagOf({ state, behind, lagEntries }: WorkerSnapshot): string {
 function summaryOf(all: readonly WorkerSnapshot[]): string {
   if (all.length === 0) return 'none known yet';
   const ready = all.filter(({ state }) => state === 'ready').length;
-  const missing = all.filter(({ state }) => state === 'lost').map(({ id }) => id);
+  const missing = all.filter(({ state }) => state === 'unreachable').map(({ id }) => id);
   const lost = missing.length === 0 ? '' : `; ${listed(missing.slice(0, 3))} lost`;
   return `${ready} of ${all.length} ready${lost}`;
 }

@@ -78,7 +78,7 @@ describeWith('chromium')('the data browser', () => {
     await page.getByRole('link', { name: 'users/' }).click();
     await page.getByRole('link', { name: '42' }).click();
     await shown(page).getByText('"name": "Ada"').waitFor();
-    await button(page, 'Earlier versions').click();
+    await button(page, 'History').click();
     await page.getByText('is there now').waitFor();
     expect(await watched.axeViolations()).toEqual([]);
     await button(page, 'Edit').click();
@@ -139,7 +139,7 @@ describeWith('chromium')('the data browser', () => {
     await button(page, 'Save').click();
     await shown(page).getByText('two').waitFor();
     expect(await valueOf('notes/first')).toBe('two');
-    await button(page, 'Take it back').click();
+    await button(page, 'Undo').click();
     await shown(page).getByText('one').waitFor();
     await button(page, 'Delete').click();
     await button(page, 'Delete').click();
@@ -147,14 +147,14 @@ describeWith('chromium')('the data browser', () => {
     expect(await valueOf('notes/first')).toBeNull();
     await button(page, 'Put it back').click();
     await shown(page).getByText('one').waitFor();
-    await button(page, 'Earlier versions').click();
+    await button(page, 'History').click();
     await page
       .getByRole('button', { name: /^Show version/ })
       .nth(1)
       .click();
     const past = page.getByRole('heading', { name: /^Version / });
     await past.waitFor();
-    await button(page, 'Put this back').click();
+    await button(page, 'Restore this version').click();
     await past.waitFor({ state: 'hidden' });
     await shown(page).getByText('two').waitFor();
     expect(await valueOf('notes/first')).toBe('two');
@@ -171,16 +171,16 @@ describeWith('chromium')('the data browser', () => {
     await page.getByText('theirs').waitFor();
     await page.getByText('mine').waitFor();
     expect(await valueOf('shared')).toBe('theirs');
-    await button(page, 'Store yours').click();
+    await button(page, 'Overwrite').click();
     await shown(page).getByText('mine').waitFor();
     expect(await valueOf('shared')).toBe('mine');
-    await button(page, 'Take it back').click();
+    await button(page, 'Undo').click();
     await shown(page).getByText('theirs').waitFor();
     await button(page, 'Delete').click();
     await put('shared', 'newer');
     await button(page, 'Delete').click();
     await page.getByText('Somebody has changed the key meanwhile').waitFor();
-    await button(page, 'Leave it so').click();
+    await button(page, 'Keep current value').click();
     await shown(page).getByText('newer').waitFor();
     expect(await valueOf('shared')).toBe('newer');
   });

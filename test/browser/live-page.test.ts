@@ -139,7 +139,7 @@ describeWith('chromium')('the status page', () => {
     const { primary } = await cluster.explain('key-1');
     const row = page.locator('tr', { has: page.getByRole('button', { name: primary }) });
     process.kill(await cluster.pidOf(primary), 'SIGKILL');
-    await row.getByText('lost', { exact: true }).waitFor({ timeout: waitMs });
+    await row.getByText('unreachable', { exact: true }).waitFor({ timeout: waitMs });
     const events = page.getByRole('region', { name: 'Events', exact: true });
     await events.getByText(`${primary} is lost: `).waitFor({ timeout: waitMs });
     await events

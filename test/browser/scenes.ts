@@ -32,7 +32,7 @@ function partitionOf(number: number, { workers, states = {} }: Cluster): Partiti
   const indexes = Array.from({ length: workers }, (_, worker) => worker);
   const order = indexes.sort((a, b) => mixed(number, a) - mixed(number, b));
   const voters = order.slice(0, replicas);
-  const present = voters.filter((worker) => states[worker] !== 'lost');
+  const present = voters.filter((worker) => states[worker] !== 'unreachable');
   const isWhole = present.length === voters.length;
   const copies: PartitionState = voters.length < replicas ? 'few' : 'full';
   const isCopied = !isWhole && present.length > 1 && number % 3 === 0;
@@ -52,7 +52,7 @@ function workerOf(
   partitions: readonly PartitionSnapshot[],
 ): WorkerSnapshot {
   const state = states[index] ?? 'ready';
-  const isThere = state !== 'lost';
+  const isThere = state !== 'unreachable';
   const othersAreWell = Object.values(states).length === 0;
   const reason = 'wait for all partitions to be fully replicated';
   return {
@@ -107,10 +107,10 @@ export function sceneOf(cluster: Cluster, at = Date.now()): ClusterSnapshot {
     fullyReplicated: countOf('full'),
     underReplicated: countOf('under'),
     withoutQuorum: countOf('noQuorum'),
-    fewCopies: countOf('few'),
+    lowReplicationFactor: countOf('few'),
     moving: partitions.filter(({ moving }) => moving).length,
   };
-  const away = workers.filter(({ state }) => state === 'lost');
+  const away = workers.filter(({ state }) => state === 'unreachable');
   return {
     head: {
       condition: 'healthy',
@@ -122,8 +122,8 @@ export function sceneOf(cluster: Cluster, at = Date.now()): ClusterSnapshot {
         replicationFactor: replicas,
       },
       ...{
-        phase: 'fully replicated',
-        awaited: 'nothing',
+        message: 'fully replicated',
+        waitingFor: null,
         counts,
         remainingMs: null,
         heartbeatTimeoutMs: 1_500,
@@ -131,7 +131,7 @@ export function sceneOf(cluster: Cluster, at = Date.now()): ClusterSnapshot {
       ...cluster.head,
     },
     workers,
-    ages: workers.map(({ state }, index) => (state === 'lost' ? 13_000 : 100 * (index % 9))),
+    ages: workers.map(({ state }, index) => (state === 'unreachable' ? 13_000 : 100 * (index % 9))),
     partitions: partitions.map(formatPartition),
     works: away.map(({ id: worker, replicas: many }) => ({
       kind: 'absence',
@@ -145,7 +145,7 @@ export function sceneOf(cluster: Cluster, at = Date.now()): ClusterSnapshot {
 
 const longName = (index: number) => `production-eu-central-1-orders-and-payments-kvorum-worker-${index}`;
 const hourMs = 3_600_000;
-const ofBackup = { lastGoodBytes: 1e9, restorable: null };
+const ofBackup = { lastSuccessBytes: 1e9, recoveryWindow: null };
 
 const worker2Lost = 'worker-2 to return or to be replaced';
 
@@ -154,56 +154,70 @@ export const scenes: Record<string, () => ClusterSnapshot> = {
   healthy: () => {
     const text =
       'The latest successful backup is from 2026-12-24T03:00:00Z; any time from 2026-12-17T03:00:00Z onward can be restored';
-    const backup = { state: 'good', text, lastGoodMs: Date.now() - 3 * hourMs, ...ofBackup } as const;
+    const backup = {
+      state: 'good',
+      message: text,
+      lastSuccessAtMs: Date.now() - 3 * hourMs,
+      ...ofBackup,
+    } as const;
     return sceneOf({ workers: 4, partitions: 64, head: { backup } });
   },
   'a worker is down': () => {
     const text =
       'The last backup failed: the bucket is gone. The latest successful backup is from 2026-12-23T03:00:00Z';
-    const backup = { state: 'failed', text, lastGoodMs: Date.now() - 31 * hourMs, ...ofBackup } as const;
-    const words = { phase: '48 partitions under-replicated', awaited: worker2Lost, remainingMs: 49_000 };
+    const backup = {
+      state: 'failed',
+      message: text,
+      lastSuccessAtMs: Date.now() - 31 * hourMs,
+      ...ofBackup,
+    } as const;
+    const words = { message: '48 partitions under-replicated', waitingFor: worker2Lost, remainingMs: 49_000 };
     const head = { condition: 'repairing' as const, ...words, backup };
-    return sceneOf({ workers: 4, partitions: 64, states: { 1: 'lost' }, head });
+    return sceneOf({ workers: 4, partitions: 64, states: { 1: 'unreachable' }, head });
   },
   'partitions are without a quorum': () => {
-    const awaited = 'a majority of their stores: worker-2 and worker-3 missing';
-    const head = { condition: 'unavailable' as const, phase: '128 partitions without quorum', awaited };
-    return sceneOf({ workers: 4, partitions: 256, states: { 1: 'lost', 2: 'lost' }, head });
+    const waitingFor = 'a majority of their stores: worker-2 and worker-3 missing';
+    const head = { condition: 'unavailable' as const, message: '128 partitions without quorum', waitingFor };
+    return sceneOf({ workers: 4, partitions: 256, states: { 1: 'unreachable', 2: 'unreachable' }, head });
   },
   'a worker is drained': () => {
-    const head = { phase: 'draining worker-4', awaited: 'other workers with room for its replicas' };
+    const head = { message: 'draining worker-4', waitingFor: 'other workers with room for its replicas' };
     return sceneOf({ workers: 4, partitions: 64, states: { 3: 'draining' }, head });
   },
   'there are many workers': () => {
     const words = {
-      phase: '48 partitions under-replicated',
-      awaited: 'worker-21 to return or to be replaced',
+      message: '48 partitions under-replicated',
+      waitingFor: 'worker-21 to return or to be replaced',
     };
-    const states = { 20: 'lost', 22: 'suspected' } as const;
+    const states = { 20: 'unreachable', 22: 'suspected' } as const;
     return sceneOf({ workers: 24, partitions: 1_024, states, head: { condition: 'repairing', ...words } });
   },
   'names are long': () => {
     const controller = 'production-eu-central-1-kvorum-operator-7d9f8c6b5-x2x4z';
-    const awaited = `${longName(0)} to return or to be replaced`;
+    const waitingFor = `${longName(0)} to return or to be replaced`;
     const head = {
       condition: 'repairing' as const,
-      phase: '38 partitions under-replicated',
-      awaited,
+      message: '38 partitions under-replicated',
+      waitingFor,
       controller,
     };
-    return sceneOf({ workers: 5, partitions: 64, nameOf: longName, states: { 0: 'lost' }, head });
+    return sceneOf({ workers: 5, partitions: 64, nameOf: longName, states: { 0: 'unreachable' }, head });
   },
   'there is one copy of each key': () => {
-    const head = { condition: 'fewCopies' as const, phase: 'one copy of each key', replicationFactor: 1 };
+    const head = {
+      condition: 'lowReplicationFactor' as const,
+      message: 'one copy of each key',
+      replicationFactor: 1,
+    };
     return sceneOf({ workers: 1, partitions: 64, head });
   },
   'there is no ring yet': () => {
-    const words = { phase: 'waiting', awaited: 'three workers' };
+    const words = { message: 'initializing', waitingFor: 'three workers' };
     return sceneOf({ workers: 0, partitions: 0, head: { condition: 'starting', epochCounter: 0, ...words } });
   },
   'the controller has stopped': () => {
-    const awaited = 'the ring document is damaged: line 1, a } is missing';
-    const head = { condition: 'stopped' as const, phase: 'stopped', awaited };
+    const waitingFor = 'the ring document is damaged: line 1, a } is missing';
+    const head = { condition: 'stopped' as const, message: 'stopped', waitingFor };
     return sceneOf({ workers: 4, partitions: 64, head });
   },
 };

@@ -65,13 +65,13 @@ describeWith('chromium')('the data browser with TLS required and access control 
 
   async function enter(page: Page, token: string): Promise<void> {
     await page.getByLabel('Token').fill(token);
-    await button(page, 'Look at the data').click();
+    await button(page, 'Continue').click();
   }
 
   it('asks for a token, keeps it only in memory, and shows only the permitted actions', async () => {
     const watched = await enterBy(`${url}/ui/`);
     const { page } = watched;
-    await page.getByRole('heading', { name: 'Who are you?' }).waitFor();
+    await page.getByRole('heading', { name: 'Sign in' }).waitFor();
     expect(await watched.axeViolations()).toEqual([]);
     await enter(page, newToken());
     await page.getByText('The store does not know this token').waitFor();

@@ -2,7 +2,7 @@ import { describe, expect, it } from '@jest/globals';
 import { explainFindings, isUsable, isWritable, statusFindings } from '../../cli/diagnostics.js';
 import type { ExplainView, StatusView } from '../../cli/diagnostics.js';
 
-const whole = { total: 8, underReplicated: 0, withoutQuorum: 0, fewCopies: 0 };
+const whole = { total: 8, underReplicated: 0, withoutQuorum: 0, lowReplicationFactor: 0 };
 
 function worker(id: string, state = 'ready', diskFull = false) {
   return { id, url: '', state, primaries: 4, replicas: 8, diskFull };
@@ -13,9 +13,9 @@ function statusOf(
   ...workers: StatusView['workers']
 ): StatusView {
   return {
-    phase: 'as it is',
-    awaited: 'what is awaited',
-    seenBy: 'controller',
+    phase: 'starting',
+    waitingFor: 'what is awaited',
+    reportedBy: 'controller',
     workers,
     partitions: { ...whole, ...partitions },
   };
@@ -36,7 +36,7 @@ describe('status findings', () => {
     },
     { partitions: { underReplicated: 5 }, usable: true, fails: '5 of 8 partitions lack a copy' },
   ])('reports the most severe problem: $fails', ({ partitions, usable, fails }) => {
-    const status = statusOf(partitions, worker('worker-1'), worker('worker-2', 'lost'));
+    const status = statusOf(partitions, worker('worker-1'), worker('worker-2', 'unreachable'));
     expect(isUsable(status)).toBe(usable);
     expect(statusFindings(status)).toEqual([
       {
@@ -53,7 +53,7 @@ describe('status findings', () => {
   });
 
   it('reports a low replication factor and full disks even if every key is readable', () => {
-    const status = statusOf({ fewCopies: 8 }, worker('worker-1', 'ready', true));
+    const status = statusOf({ lowReplicationFactor: 8 }, worker('worker-1', 'ready', true));
     expect(statusFindings(status).map(({ next }) => next)).toEqual([
       expect.stringMatching(/^kvorum start /),
       'df -h',
@@ -63,7 +63,15 @@ describe('status findings', () => {
 
 describe('explain findings', () => {
   const explained = (safe: boolean, ...reachable: boolean[]): ExplainView => ({
-    ...{ key: 'key', partition: 5, primary: 'worker-1', learners: [], quorum: 2, safe, seenBy: 'worker-1' },
+    ...{
+      key: 'key',
+      partition: 5,
+      primary: 'worker-1',
+      learners: [],
+      quorum: 2,
+      toleratesReplicaLoss: safe,
+      reportedBy: 'worker-1',
+    },
     voters: reachable.map((isThere, index) => ({ id: `worker-${index + 1}`, reachable: isThere })),
   });
 

@@ -38,7 +38,9 @@ it('discovers the status page through a worker, unless it belongs to another clu
   const known = { ports: [1] };
   const controller = createServer((request, response) => {
     const workers = known.ports.map((port) => ({ url: `http://127.0.0.1:${port}` }));
-    response.end(request.url === '/v1/status' ? JSON.stringify({ workers, seenBy: 'c' }) : 'the live page');
+    response.end(
+      request.url === '/v1/status' ? JSON.stringify({ workers, reportedBy: 'c' }) : 'the live page',
+    );
   });
   await new Promise<void>((resolve) => controller.listen(0, '127.0.0.1', resolve));
   const livePage = `http://localhost:${(controller.address() as AddressInfo).port}/`;

@@ -75,7 +75,7 @@ const functions: Record<string, (kv: Collection<string>) => Promise<unknown>> = 
   withLock: (kv) => client.withLock(kv, 'key', () => 'held'),
 };
 /** Exported functions that send no request, or that run until they are aborted. */
-const others = ['connect', 'json', 'work'];
+const others = ['connect', 'json', 'consume'];
 
 describe('a call', () => {
   it.each(Object.keys(manners) as (keyof typeof manners)[])('terminates if the server %s', async (manner) => {

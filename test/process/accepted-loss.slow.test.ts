@@ -1,7 +1,7 @@
 /**
  * Tests unsafe recovery after every disk is restored from a snapshot taken at a different time. Each disk
  * lacks writes that its peers saw it acknowledge, so the cluster cannot determine what is missing. An
- * administrator confirms the data loss with the code from the status.
+ * administrator confirms the data loss with the token from the status.
  */
 import { rmSync } from 'node:fs';
 import { afterEach, expect, it, jest } from '@jest/globals';
@@ -17,7 +17,7 @@ afterEach(async () => {
   cluster = null;
 });
 
-type Told = ClusterState & { acceptableLoss: { code: string; partitions: number[] } | null };
+type Told = ClusterState & { unconfirmedDataLoss: { token: string; partitions: number[] } | null };
 
 const workers = [1, 2, 3];
 const notedMs = 5_000;
@@ -59,14 +59,14 @@ it.each(['gone too', 'still there'])(
     if (document === 'gone too') rmSync(running.of('controller'), { recursive: true, force: true });
     running.startController();
     for (const number of workers) running.startWorker(number);
-    const offered = (state: ClusterState) => (state as Told).acceptableLoss;
+    const offered = (state: ClusterState) => (state as Told).unconfirmedDataLoss;
     await running.until('the loss is told', (state) => offered(state) !== null);
     // Partitions are added to the report one at a time, as their failovers fail.
     await sleep(12_000);
-    const { code, partitions } = offered(await running.status()) ?? { code: '', partitions: [] };
+    const { token, partitions } = offered(await running.status()) ?? { token: '', partitions: [] };
     expect(partitions.length).toBeGreaterThan(0);
     await running.kill('controller');
-    running.startController('--accept-data-loss', code);
+    running.startController('--accept-data-loss', token);
     await running.until('whole again', isWhole);
     for (const key of keys) {
       const [status, value] = await running.request(2, key);

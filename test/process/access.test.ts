@@ -61,8 +61,8 @@ it('authenticates a token on every worker and limits it to its keys', async () =
   for (const worker of [0, 1, 2])
     await eventually('the view of the primary', async () => {
       const reply = await ask(worker, '/v1/explain/shop%2F1', shop);
-      const { seenBy, primary } = (await reply.json()) as Record<string, unknown>;
-      return seenBy === primary || undefined;
+      const { reportedBy, primary } = (await reply.json()) as Record<string, unknown>;
+      return reportedBy === primary || undefined;
     });
   expect((await fetch(`${cluster.controller}/v1/status`)).status).toBe(200);
 });
@@ -85,7 +85,7 @@ it('starts a backup only for a token that may read all keys', async () => {
   expect(await (await fetch(`${cluster.controller}/v1/backups`)).json()).toMatchObject({ recent: [] });
   expect((await ask(0, '/v1/kv/canary-key', admin, { method: 'PUT', body: 'canary' })).status).toBe(201);
   expect(backup(admin)).toMatchObject({ status: 0 });
-  const views = ['/v1/status', '/v1/safety', '/v1/ring', '/v1/backups', '/metrics'];
+  const views = ['/v1/status', '/v1/restart-safety', '/v1/ring', '/v1/backups', '/metrics'];
   for (const url of [...views.map((view) => cluster.controller + view), `${cluster.workerUrl(0)}/metrics`])
     // The server may have closed an idle connection while the command was running.
     expect(await eventually(url, async () => (await fetch(url)).text())).not.toContain('canary');

@@ -25,14 +25,14 @@ export interface WorkerStatus {
 
 export interface ClusterState {
   ringVersion: number;
-  phase: string;
+  message: string;
   workers: WorkerStatus[];
   partitions: {
     total: number;
     fullyReplicated: number;
     underReplicated: number;
     withoutQuorum: number;
-    fewCopies: number;
+    lowReplicationFactor: number;
     moving: number;
   };
   rejectedConfiguration?: { worker: string; kind: string }[];

@@ -51,10 +51,10 @@ describe('a multi-process cluster', () => {
       const seen = await eventually('the view of the primary', async () => {
         const view = (await (await fetch(`${url}/v1/explain/key-0`)).json()) as {
           primary: string;
-          seenBy: string;
+          reportedBy: string;
           voters: { lag: number | null }[];
         };
-        return view.seenBy === view.primary ? view : undefined;
+        return view.reportedBy === view.primary ? view : undefined;
       });
       expect(seen.voters.map(({ lag }) => lag)).toEqual([0, 0, 0]);
     }

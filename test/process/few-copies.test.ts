@@ -20,9 +20,9 @@ afterEach(async () => {
 it('grows from one replica to three under load, and reports its fault tolerance accurately', async () => {
   const running = await ProcessCluster.start(['--workers', '1', '--partitions', '64']);
   cluster = running;
-  const { phase, partitions } = await running.status();
-  expect(phase).toBe('only 1 copy of each partition');
-  expect(partitions.fewCopies).toBe(partitions.total);
+  const { message, partitions } = await running.status();
+  expect(message).toBe('only 1 copy of each partition');
+  expect(partitions.lowReplicationFactor).toBe(partitions.total);
   const recorder = new Recorder(partitions.total);
   for (const key of keys) await recorder.put(running.workerUrl(0), key);
   await eventually('the welcome', () =>
@@ -44,11 +44,11 @@ it('grows from one replica to three under load, and reports its fault tolerance 
     await eventually(
       () => `three copies of everything\n${running.output}`,
       async () => {
-        const { fewCopies, fullyReplicated, total } = (await running.status()).partitions;
-        const isSafe = fewCopies === 0 && fullyReplicated === total;
+        const { lowReplicationFactor, fullyReplicated, total } = (await running.status()).partitions;
+        const isSafe = lowReplicationFactor === 0 && fullyReplicated === total;
         if (!isSafe && promise.test(running.output)) {
           // Replication may have completed since the status was read.
-          expect((await running.status()).partitions.fewCopies).toBe(0);
+          expect((await running.status()).partitions.lowReplicationFactor).toBe(0);
         }
         return isSafe || undefined;
       },

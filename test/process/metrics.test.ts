@@ -161,7 +161,7 @@ describe('metric values', () => {
       async () => {
         const scraped = await scrape(cluster.controller);
         const full = scraped.get('kvorum_cluster_partitions{state="fully_replicated"}');
-        const lost = scraped.get('kvorum_cluster_workers{state="lost"}');
+        const lost = scraped.get('kvorum_cluster_workers{state="unreachable"}');
         return full === partitions && lost === 1 ? scraped : undefined;
       },
       200_000,

@@ -55,18 +55,18 @@ export async function startArchiving(folder: string, ...options: string[]): Prom
   return cluster;
 }
 
-/** Waits until all acknowledged writes are restorable. */
+/** Waits until all acknowledged writes are recoveryWindow. */
 export async function archived({ controller }: ProcessCluster): Promise<void> {
   const now = Date.now();
   await eventually(
     'a recovery point',
     async () => {
       const reply = await fetch(`${controller}/v1/backups`);
-      const { current, restorable } = (await reply.json()) as {
+      const { current, recoveryWindow } = (await reply.json()) as {
         current: unknown;
-        restorable: { toMs: number } | null;
+        recoveryWindow: { toMs: number } | null;
       };
-      return current === null && (restorable?.toMs ?? 0) > now ? true : undefined;
+      return current === null && (recoveryWindow?.toMs ?? 0) > now ? true : undefined;
     },
     120_000,
   );

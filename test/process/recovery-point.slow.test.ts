@@ -67,8 +67,8 @@ async function becomesRestorable(...keys: string[]): Promise<void> {
 async function hasBase(): Promise<void> {
   const check = async () => {
     const reply = await fetch(`${cluster.controller}/v1/backups`);
-    const { current, restorable } = (await reply.json()) as Record<string, unknown>;
-    return current === null && restorable !== null ? restoredKeys() : undefined;
+    const { current, recoveryWindow } = (await reply.json()) as Record<string, unknown>;
+    return current === null && recoveryWindow !== null ? restoredKeys() : undefined;
   };
   await eventually('a base backup', check, withinMs);
 }

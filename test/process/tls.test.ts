@@ -48,7 +48,7 @@ it('explains key placement and reports HTTPS worker URLs', async () => {
   for (const worker of [0, 1, 2])
     await eventually('the view of the primary', async () => {
       const seen = (await (await ask(worker, '/v1/explain/greeting')).json()) as Record<string, unknown>;
-      return seen.seenBy === seen.primary || undefined;
+      return seen.reportedBy === seen.primary || undefined;
     });
   const { workers } = await cluster.status();
   expect(workers.map((worker) => worker.url)).toEqual([0, 1, 2].map(url));

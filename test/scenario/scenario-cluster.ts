@@ -248,13 +248,13 @@ export class ScenarioCluster {
   /** Confirms the data loss that the controller's status reports. */
   private accept(): string[] {
     const status = this.cluster.controllers[0]?.run?.controller.status();
-    const loss = status?.acceptableLoss ?? null;
+    const loss = status?.unconfirmedDataLoss ?? null;
     if (loss === null) return ['nothing to accept'];
     // Confirming the loss also abandons the local stores of workers that are running but unreachable.
     for (const { state, storeId } of status?.workers ?? [])
       if (state !== 'ready') this.cluster.lostStores.add(storeId);
-    this.cluster.disaster.give(loss.code);
-    return [`accepted: ${loss.text}`];
+    this.cluster.disaster.give(loss.token);
+    return [`accepted: ${loss.message}`];
   }
 
   private strike(command: string, words: string[]): string[] | null {

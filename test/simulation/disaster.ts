@@ -113,7 +113,7 @@ export class Disaster {
     this.later(lookEveryMs, () => {
       const run = this.world.controllers[0]?.run ?? null;
       const status = run?.controller.status();
-      const code = status?.acceptableLoss?.code ?? '';
+      const code = status?.unconfirmedDataLoss?.token ?? '';
       if (code !== '') this.later(random.between(0, 1_000), () => this.give(code));
       const isStuck = code === '' && (status?.partitions.withoutQuorum ?? 0) > 0;
       this.stuckMs = isStuck ? this.stuckMs + lookEveryMs : 0;

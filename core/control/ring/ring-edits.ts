@@ -5,7 +5,7 @@
 import type { LogFields } from '../../log-event.js';
 import type { RingRecord } from '../../ring/ring-record.js';
 import { newestFormat } from '../../ring/data-format.js';
-import { hasIdentity, rollbackTo, sameIdentity } from '../../ring/ring-record.js';
+import { hasIdentity, minRollbackVersion, sameIdentity } from '../../ring/ring-record.js';
 import type { ClusterShape } from './first-ring.js';
 import { allReadNewestFormat } from './format-gate.js';
 import { withMembers } from './membership.js';
@@ -94,7 +94,10 @@ export class RingEdits {
       done: (outcome, record, now) => {
         this.isAllowing = false;
         if (outcome !== 'swapped') return;
-        this.dependencies.note('new data format', { format: newestFormat(), rollbackTo: rollbackTo(record) });
+        this.dependencies.note('new data format', {
+          format: newestFormat(),
+          minRollbackVersion: minRollbackVersion(record),
+        });
         this.dependencies.changed(now);
       },
     });

@@ -7,7 +7,7 @@ import { safeReplicationFactor } from '../../ring/replication-factor.js';
 import type { ConfigurationKind } from '../../protocol/configuration-kind.js';
 import { putAsideTotals } from '../../protocol/put-aside.js';
 import type { PutAsideTotals } from '../../protocol/put-aside.js';
-import { isLossAccepted, rollbackTo } from '../../ring/ring-record.js';
+import { isLossAccepted, minRollbackVersion } from '../../ring/ring-record.js';
 import type { PartitionRecord, RingRecord, WorkerId } from '../../ring/ring-record.js';
 import { isWhole } from './settling-partitions.js';
 import { lossOf } from '../planning/plan-replacement.js';
@@ -21,7 +21,7 @@ import type { WorkerDirectory, WorkerFacts } from '../workers/worker-directory.j
 export interface WorkerStatus {
   id: WorkerId;
   url: string;
-  state: 'starting' | 'ready' | 'suspected' | 'lost' | 'leaving' | 'draining';
+  state: 'starting' | 'ready' | 'suspected' | 'unreachable' | 'leaving' | 'draining';
   zone: string;
   storeId: string;
   bootCount: number;
@@ -31,7 +31,7 @@ export interface WorkerStatus {
   learners: number;
   diskFull: boolean;
   /** Quarantined local stores on this worker. */
-  putAside: PutAsideTotals;
+  quarantine: PutAsideTotals;
 }
 
 export interface PartitionCounts {
@@ -41,7 +41,7 @@ export interface PartitionCounts {
   /** Unavailable partitions: too few of their workers are up, or no replica is eligible as primary. */
   withoutQuorum: number;
   /** Partitions with fewer than three replicas, regardless of the configured factor and of their state. */
-  fewCopies: number;
+  lowReplicationFactor: number;
   moving: number;
   /**
    * Under-replicated partitions that are not yet reported in sync after a planned change. No data is lost.
@@ -52,12 +52,12 @@ export interface PartitionCounts {
 /** Data loss that no remaining disk can repair, and that an administrator must decide on. */
 export interface LossStatus {
   /** Token that confirms exactly this loss. */
-  code: string;
+  token: string;
   partitions: number[];
   /** Partitions of which no data remains. */
   emptyPartitions: number[];
   /** Message that describes the loss, and which workers to recover instead if possible. */
-  text: string;
+  message: string;
 }
 
 export interface ClusterStatus {
@@ -65,13 +65,20 @@ export interface ClusterStatus {
   epochCounter: number;
   partitionCount: number;
   replicationFactor: number;
-  phase: string;
-  awaited: string;
+  /**
+   * `degraded` means that all partitions are available, but some are under-replicated or have fewer than three
+   * replicas. `halted` requires an administrator. `standby` means that another controller is active.
+   */
+  phase: 'starting' | 'ready' | 'degraded' | 'unavailable' | 'halted' | 'standby';
+  /** A human-readable summary, such as `3 partitions under-replicated`. */
+  message: string;
+  /** Describes what the controller is waiting for, or why it has halted. Null if there is no pending work. */
+  waitingFor: string | null;
   workers: WorkerStatus[];
   partitions: PartitionCounts;
-  acceptableLoss: LossStatus | null;
+  unconfirmedDataLoss: LossStatus | null;
   /** The earliest release to which the cluster can be rolled back, or null if there is no ring. */
-  rollbackTo: string | null;
+  minRollbackVersion: string | null;
   /** The configuration that running workers reject. Omitted if there is none. */
   rejectedConfiguration?: { worker: WorkerId; kind: ConfigurationKind }[];
 }
@@ -101,7 +108,7 @@ function workerStatuses(record: RingRecord | null, workers: WorkerDirectory): Wo
       ringVersion: facts?.ringVersion ?? 0,
       ...(counts.get(id) ?? { primaries: 0, replicas: 0, learners: 0 }),
       diskFull: facts?.diskFull ?? false,
-      putAside: putAsideTotals(facts?.store?.report.putAside ?? []),
+      quarantine: putAsideTotals(facts?.store?.report.putAside ?? []),
     };
   });
 }
@@ -109,7 +116,7 @@ function workerStatuses(record: RingRecord | null, workers: WorkerDirectory): Wo
 function stateWord(facts: WorkerFacts | undefined, hasRing: boolean): WorkerStatus['state'] {
   if (facts === undefined || facts.liveness === 'unknown') return 'starting';
   // Before the first ring, a worker that has never sent a heartbeat is still starting.
-  if (facts.liveness === 'dead') return hasRing || facts.missed ? 'lost' : 'starting';
+  if (facts.liveness === 'dead') return hasRing || facts.missed ? 'unreachable' : 'starting';
   if (facts.liveness === 'suspected') return 'suspected';
   if (facts.leaving || facts.expected?.wish === 'restart') return 'leaving';
   return facts.expected?.wish === 'stay' ? 'ready' : 'draining';
@@ -157,7 +164,7 @@ export const noPartitions: Readonly<PartitionCounts> = {
   fullyReplicated: 0,
   underReplicated: 0,
   withoutQuorum: 0,
-  fewCopies: 0,
+  lowReplicationFactor: 0,
   moving: 0,
   settling: 0,
 };
@@ -170,7 +177,7 @@ function partitionCounts(view: PlanView): PartitionCounts {
   const counts = { ...noPartitions };
   for (const [partition, record] of view.record.partitions.entries()) {
     counts.total += 1;
-    if (record.epoch > 0 && copiesOf(view, record) < safeReplicationFactor) counts.fewCopies += 1;
+    if (record.epoch > 0 && copiesOf(view, record) < safeReplicationFactor) counts.lowReplicationFactor += 1;
     if (isMoving(view, partition)) counts.moving += 1;
     const state = partitionState(view, partition);
     counts[state] += 1;
@@ -199,11 +206,14 @@ function lossStatus(loss: AcceptableLoss | null): LossStatus | null {
   if (loss === null) return null;
   const numbers = (lost: readonly LostPartition[]) => lost.map(({ partition }) => partition);
   const emptyPartitions = numbers(loss.partitions.filter(({ isEmpty }) => isEmpty));
-  return { code: loss.code, partitions: numbers(loss.partitions), emptyPartitions, text: lossText(loss) };
+  return { token: loss.code, partitions: numbers(loss.partitions), emptyPartitions, message: lossText(loss) };
 }
 
-function acceptanceOf(loss: LossStatus | null): string {
-  return loss === null ? '' : `; or a person who accepts the loss: ${loss.text}`;
+/** Adds the option of confirming a data loss to the description of what the controller is waiting for. */
+function withLossConfirmation(waitingFor: string | null, loss: LossStatus | null): string | null {
+  if (loss === null) return waitingFor;
+  const confirmation = `an administrator to confirm the data loss: ${loss.message}`;
+  return waitingFor === null ? confirmation : `${waitingFor}; or ${confirmation}`;
 }
 
 function lossText({ code, partitions, away, replaced, older, strangers }: AcceptableLoss): string {
@@ -220,7 +230,7 @@ function lossText({ code, partitions, away, replaced, older, strangers }: Accept
   const begun = empty === 0 ? '' : `, and ${partitionsText(empty)} would begin empty`;
   return (
     `writes of ${partitionsText(partitions.length)} that no disk here holds would be lost${begun} (${cause}); ` +
-    `to accept that give the code ${code}`
+    `to confirm, use the token ${code}`
   );
 }
 
@@ -228,34 +238,37 @@ function phaseOf(
   view: PlanView,
   counts: PartitionCounts,
   workers: readonly WorkerStatus[],
-): { phase: string; awaited: string } {
+): Pick<ClusterStatus, 'phase' | 'message' | 'waitingFor'> {
   const { record } = view;
-  const lost = workers.filter((worker) => worker.state === 'lost' || worker.state === 'suspected');
+  const lost = workers.filter((worker) => worker.state === 'unreachable' || worker.state === 'suspected');
   const names = lost.map((worker) => worker.id).join(', ');
   if (record.partitions.some((partition) => partition.epoch === 0 && !isLossAccepted(partition))) {
-    return { phase: 'making the first ring', awaited: 'a primary of every partition' };
+    return { phase: 'starting', message: 'initializing', waitingFor: 'a primary of every partition' };
   }
   if (counts.withoutQuorum > 0) {
     return {
-      phase: `${partitionsText(counts.withoutQuorum)} without quorum`,
-      awaited: awaitedQuorum(view, names),
+      phase: 'unavailable',
+      message: `${partitionsText(counts.withoutQuorum)} without quorum`,
+      waitingFor: awaitedQuorum(view, names),
     };
   }
   const lacking = counts.underReplicated - counts.settling;
   if (lacking > 0) {
-    const awaited = names === '' ? 'replicas to catch up' : `${names} to return or to be replaced`;
-    return { phase: `${partitionsText(lacking)} under-replicated`, awaited };
+    const waitingFor = names === '' ? 'replicas to catch up' : `${names} to return or to be replaced`;
+    return { phase: 'degraded', message: `${partitionsText(lacking)} under-replicated`, waitingFor };
   }
+  // All configured replicas exist, but there may be too few to be safe.
+  const phase = counts.lowReplicationFactor > 0 ? 'degraded' : 'ready';
   const moving = Math.max(counts.moving, counts.settling);
-  if (moving > 0) return { phase: `moving ${partitionsText(moving)}`, awaited: 'the moves to finish' };
+  if (moving > 0)
+    return { phase, message: `moving ${partitionsText(moving)}`, waitingFor: 'the moves to finish' };
   const draining = workers.filter((worker) => worker.state === 'draining' && worker.replicas > 0);
   if (draining.length > 0) {
     const ids = draining.map((worker) => worker.id).join(', ');
-    return { phase: `draining ${ids}`, awaited: 'other workers with room for its replicas' };
+    return { phase, message: `draining ${ids}`, waitingFor: 'other workers with room for its replicas' };
   }
-  // All configured replicas exist, but there are too few to be safe.
-  if (counts.fewCopies > 0) return { phase: fewCopiesPhase(record.replicationFactor), awaited: 'nothing' };
-  return { phase: 'fully replicated', awaited: 'nothing' };
+  const message = phase === 'ready' ? 'fully replicated' : fewCopiesPhase(record.replicationFactor);
+  return { phase, message, waitingFor: null };
 }
 
 /** Formats a count as `1 partition` or `2 partitions`. */
@@ -274,29 +287,37 @@ export function statusOf(controllerView: ControllerView): ClusterStatus {
   const workers = workerStatuses(record, view.workers);
   const partitions = partitionCounts(view);
   const { version: ringVersion, epochCounter, partitionCount, replicationFactor } = record;
-  const words = phaseOf(view, partitions, workers);
-  const acceptableLoss = lossStatus(findAcceptableLoss(view));
-  words.awaited += acceptanceOf(acceptableLoss);
+  const summary = phaseOf(view, partitions, workers);
+  const unconfirmedDataLoss = lossStatus(findAcceptableLoss(view));
+  summary.waitingFor = withLossConfirmation(summary.waitingFor, unconfirmedDataLoss);
   const shape = { ringVersion, epochCounter, partitionCount, replicationFactor };
-  const status = { ...shape, ...words, workers, partitions, acceptableLoss, rollbackTo: rollbackTo(record) };
+  const status = {
+    ...shape,
+    ...summary,
+    workers,
+    partitions,
+    unconfirmedDataLoss,
+    minRollbackVersion: minRollbackVersion(record),
+  };
   return { ...status, ...rejectionsOf(view.workers) };
 }
 
 /** Builds the status when there is no usable ring. */
 function statusWithoutRing(controllerView: ControllerView): ClusterStatus {
   const { shape, record, workers, halted, awaited } = controllerView;
-  const acceptableLoss = lossStatus(controllerView.loss);
+  const unconfirmedDataLoss = lossStatus(controllerView.loss);
   return {
     ringVersion: record?.version ?? 0,
     epochCounter: record?.epochCounter ?? 0,
     partitionCount: shape.partitionCount,
     replicationFactor: shape.replicationFactor,
-    phase: halted === '' ? 'waiting' : 'stopped',
-    awaited: halted === '' ? awaited + acceptanceOf(acceptableLoss) : halted,
+    phase: halted === '' ? 'starting' : 'halted',
+    message: halted === '' ? 'initializing' : 'halted',
+    waitingFor: halted === '' ? withLossConfirmation(awaited, unconfirmedDataLoss) : halted,
     workers: workerStatuses(record, workers),
     partitions: noPartitions,
-    acceptableLoss,
-    rollbackTo: record === null ? null : rollbackTo(record),
+    unconfirmedDataLoss,
+    minRollbackVersion: record === null ? null : minRollbackVersion(record),
     ...rejectionsOf(workers),
   };
 }

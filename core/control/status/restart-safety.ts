@@ -19,7 +19,7 @@ export interface RestartSafety extends RestartSnapshot {
 type Known = Pick<WorkerStatus, 'id' | 'state'>;
 
 /** States in which a worker is not serving or is about to stop, so restarting it loses nothing. */
-const awayStates: ReadonlySet<WorkerStatus['state']> = new Set(['starting', 'lost', 'leaving']);
+const awayStates: ReadonlySet<WorkerStatus['state']> = new Set(['starting', 'unreachable', 'leaving']);
 
 /** Describes what to wait for before another worker may stop, given the `others`. Returns '' if nothing. */
 export function awaitedBeforeRestart(others: readonly Known[], isFullyReplicated: boolean): string {

@@ -55,9 +55,17 @@ function headOf(
   status: ClusterStatus,
   partitions: PartitionSnapshot[],
 ): ControlSnapshot['head'] {
-  const { ringVersion, epochCounter, partitionCount, replicationFactor, phase, awaited } = status;
+  const { ringVersion, epochCounter, partitionCount, replicationFactor, message, waitingFor } = status;
   const { clusterId } = controllerView.shape;
-  const head = { clusterId, ringVersion, epochCounter, partitionCount, replicationFactor, phase, awaited };
+  const head = {
+    clusterId,
+    ringVersion,
+    epochCounter,
+    partitionCount,
+    replicationFactor,
+    message,
+    waitingFor,
+  };
   const has = (...states: PartitionSnapshot['state'][]) =>
     partitions.some((partition) => states.includes(partition.state));
   let condition: Condition = 'healthy';
@@ -66,7 +74,7 @@ function headOf(
   else if (has('noQuorum', 'leaderless')) condition = 'unavailable';
   else if (has('under')) condition = 'repairing';
   else if (has('unheard')) condition = 'starting';
-  else if (has('few')) condition = 'fewCopies';
+  else if (has('few')) condition = 'lowReplicationFactor';
   return { ...head, condition, counts: status.partitions, ...wordsOf(partitions, condition) };
 }
 
@@ -74,17 +82,17 @@ function headOf(
 function wordsOf(
   partitions: PartitionSnapshot[],
   condition: Condition,
-): { phase?: string; awaited?: string } {
+): { message?: string; waitingFor?: string } {
   const leaderless = partitions.filter(({ state }) => state === 'leaderless').length;
   if (condition === 'unavailable' && !partitions.some(({ state }) => state === 'noQuorum')) {
-    return { phase: `failing over ${partitionsText(leaderless)}`, awaited: 'new primaries' };
+    return { message: `failing over ${partitionsText(leaderless)}`, waitingFor: 'new primaries' };
   }
   const unheard = condition === 'starting' && partitions.some(({ state }) => state === 'unheard');
   return unheard ? listening : {};
 }
 
 /** A controller that has just started has read the ring, but has not received any heartbeats yet. */
-const listening = { phase: 'listening', awaited: 'the first reports of the workers' };
+const listening = { message: 'listening', waitingFor: 'the first heartbeats of the workers' };
 
 interface Lag {
   behind: number;

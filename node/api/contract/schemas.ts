@@ -225,7 +225,7 @@ export const schemas = {
             id: text,
             url: text,
             pid: { ...count, description: 'Of this worker and of those that are connected to it.' },
-            state: oneOf('up', 'unreachable', 'draining'),
+            state: oneOf('ready', 'unreachable', 'draining'),
             zone: text,
             primaries: count,
             replicas: count,
@@ -238,21 +238,24 @@ export const schemas = {
         fullyReplicated: count,
         underReplicated: count,
         withoutQuorum: count,
-        fewCopies: { ...count, description: 'Kept by fewer than three workers, whatever was asked for.' },
+        lowReplicationFactor: {
+          ...count,
+          description: 'Kept by fewer than three workers, whatever was asked for.',
+        },
         moving: count,
       }),
-      putAside: {
+      quarantine: {
         description:
           'Stores that lie beside the one in use on the disk of the worker that was asked, because they could not be believed.',
         ...object({
-          stores: count,
+          count: count,
           bytes: count,
-          keptStores: {
+          retainedCount: {
             ...count,
             description:
               'Those among them that may hold what no other store has. Only a person deletes them.',
           },
-          keptBytes: count,
+          retainedBytes: count,
         }),
       },
       rejectedConfiguration: {
@@ -260,14 +263,14 @@ export const schemas = {
         description: 'The configuration that the responding worker rejects. Omitted if there is none.',
         items: object({ worker: text, kind: oneOf(...configurationKinds), reason: text }),
       },
-      seenBy: text,
+      reportedBy: text,
     },
     ['rejectedConfiguration'],
   ),
   Activity: object(
     {
       worker: text,
-      run: { type: 'string', description: 'Another one after each start of the worker.' },
+      bootId: { type: 'string', description: 'Changes each time the worker starts.' },
       slotMs: { type: 'integer', description: 'The length of a slot of time.' },
       slots: {
         type: 'array',
@@ -311,8 +314,11 @@ export const schemas = {
     },
     learners: { type: 'array', items: text },
     quorum: count,
-    safe: { type: 'boolean', description: 'One more replica may be lost and the key can still be written.' },
-    seenBy: text,
+    toleratesReplicaLoss: {
+      type: 'boolean',
+      description: 'One more replica may be lost and the key can still be written.',
+    },
+    reportedBy: text,
   }),
   Ring: object({
     formatVersion: { ...count, description: 'What workers may write; it rises after an upgrade.' },

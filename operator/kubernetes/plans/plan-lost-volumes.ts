@@ -57,7 +57,7 @@ function nodeOf(claim: VolumeClaim): string {
 /** Whether the pod has been unscheduled for at least `graceMs` and its worker is unreachable. */
 function isStranded({ pod, terminating, worker }: WorkerView, wallMs: number): boolean {
   if (pod === null || terminating || (pod.spec?.nodeName ?? '') !== '') return false;
-  if (worker !== null && worker.state !== 'lost' && worker.state !== 'starting') return false;
+  if (worker !== null && worker.state !== 'unreachable' && worker.state !== 'starting') return false;
   const created = Date.parse(pod.metadata?.creationTimestamp ?? '');
   return !Number.isNaN(created) && wallMs - created >= graceMs;
 }

@@ -166,7 +166,7 @@ function deletion(worker: WorkerView): RolloutStep {
  */
 function isDown({ podReady, withdrawn, terminating, worker }: WorkerView): boolean {
   if (podReady || withdrawn || terminating) return false;
-  return worker === null || worker.state === 'lost' || worker.state === 'starting';
+  return worker === null || worker.state === 'unreachable' || worker.state === 'starting';
 }
 
 /** Returns the condition that must be met before the pod can be deleted, or '' if it can be deleted now. */

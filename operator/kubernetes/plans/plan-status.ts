@@ -13,7 +13,7 @@ import { selectorText, workerSelector } from '../objects/object-names.js';
 import { fieldsOf, limitDepth } from '../objects/untrusted-fields.js';
 
 /** The counts that the CRD defines. The API server would prune any other field, causing endless rewrites. */
-type ToldCounts = Omit<PartitionCounts, 'settling' | 'fewCopies'>;
+type ToldCounts = Omit<PartitionCounts, 'settling' | 'lowReplicationFactor'>;
 
 export interface KvorumClusterStatus {
   observedGeneration: number;
@@ -61,7 +61,11 @@ export function planStatus(facts: StatusFacts): KvorumClusterStatus | null {
 
 function partitionsOf({ observation }: StatusFacts): ToldCounts {
   const { cluster, controller } = observation;
-  const { settling: _settling, fewCopies: _fewCopies, ...counts } = toldCounts(controller) ?? noPartitions;
+  const {
+    settling: _settling,
+    lowReplicationFactor: _fewCopies,
+    ...counts
+  } = toldCounts(controller) ?? noPartitions;
   return { ...counts, total: counts.total === 0 ? cluster.spec.partitions : counts.total };
 }
 

@@ -23,7 +23,7 @@ export function planWithdrawals({ controller, wallMs }: Observation, view: Clust
   // partitioned.
   if (2 * reached.length < view.workers.length) return [];
   return view.workers.flatMap(({ pod, podReady, worker }) => {
-    if (pod === null || !podReady || worker?.state !== 'lost') return [];
+    if (pod === null || !podReady || worker?.state !== 'unreachable') return [];
     const lastTransitionTime = new Date(wallMs).toISOString().replace(/\.\d+Z$/, 'Z');
     const lost: Condition = {
       type: 'Ready',
@@ -40,5 +40,5 @@ export function planWithdrawals({ controller, wallMs }: Observation, view: Clust
 }
 
 function isReached(state: string): boolean {
-  return state !== 'lost' && state !== 'starting' && state !== 'suspected';
+  return state !== 'unreachable' && state !== 'starting' && state !== 'suspected';
 }

@@ -114,7 +114,7 @@ function phaseTextOf(facts: StatusFacts): PhaseText {
   if (counts.withoutQuorum > 0) {
     const first = controller.ring.partitions.every(({ epoch }) => epoch === 0);
     if (first) return creating(facts);
-    return going('Unavailable', 'PartitionsWithoutQuorum', controller.status.awaited);
+    return going('Unavailable', 'PartitionsWithoutQuorum', controller.status.waitingFor);
   }
   if (rollout.stuck) {
     return {
@@ -133,14 +133,15 @@ function phaseTextOf(facts: StatusFacts): PhaseText {
     const missing = missingWorkers(facts);
     return going('ScalingUp', 'ScalingUp', `${missing} to become ready`);
   }
-  if (counts.underReplicated > 0) return going('Repairing', 'Repairing', controller.status.awaited);
+  if (counts.underReplicated > 0) return going('Repairing', 'Repairing', controller.status.waitingFor);
   if (counts.moving > 0) return going('Balancing', 'Balancing', `${counts.moving} partitions to move`);
   if (awaited.length > 0) {
     const message = `All partitions are fully replicated, but these workers are not ready: ${missingWorkers(facts)}`;
     return { phase: 'Degraded', reason: 'WorkersMissing', message, progresses: false };
   }
   const phase = cluster.spec.paused ? 'Paused' : 'Running';
-  const copies = counts.fewCopies > 0 ? `, but ${fewCopiesText(controller.ring)}` : ' and fully replicated';
+  const copies =
+    counts.lowReplicationFactor > 0 ? `, but ${fewCopiesText(controller.ring)}` : ' and fully replicated';
   return {
     phase,
     reason: 'Reconciled',
@@ -165,22 +166,24 @@ function fewCopiesText({ replicationFactor }: RingRecord): string {
 function isComing(view: WorkerView, wallMs: number): boolean {
   const { holds, worker, pod, terminating } = view;
   if (holds) return false;
-  return worker?.state !== 'lost' || (pod !== null && !terminating && brokenBecause(view, wallMs) === '');
+  return (
+    worker?.state !== 'unreachable' || (pod !== null && !terminating && brokenBecause(view, wallMs) === '')
+  );
 }
 
-function going(phase: string, reason: string, awaited: string): PhaseText {
-  return { phase, reason, message: `Waiting for ${awaited}`, progresses: true };
+function going(phase: string, reason: string, awaited: string | null): PhaseText {
+  return { phase, reason, message: `Waiting for ${awaited ?? 'the controller'}`, progresses: true };
 }
 
 /** Describes a permanent failure of `spec.restore`, if there is one. */
 function restoreFailure({ controller }: Observation): { reason: string; message: string } | null {
-  const message = controller?.ring === null ? permanentFailureIn(controller.status.awaited) : null;
+  const message = controller?.ring === null ? permanentFailureIn(controller.status.waitingFor ?? '') : null;
   return message === null ? null : { reason: 'RestoreFailed', message };
 }
 
 function creating(facts: StatusFacts): PhaseText {
   const broken = brokenWorkers(facts)[0];
-  const awaited = facts.observation.controller?.status.awaited ?? 'workers';
+  const awaited = facts.observation.controller?.status.waitingFor ?? 'workers';
   return going('Creating', 'Creating', broken === undefined ? awaited : `${awaited} (${broken})`);
 }
 
@@ -242,7 +245,9 @@ function availability({ observation }: StatusFacts): StatusCondition {
     return { type, status: 'Unknown', reason: 'Starting', message: 'The controller is starting' };
   if (controller.ring === null || counts === undefined || counts.total === 0) {
     const message =
-      controller.stopped === '' ? `Waiting for ${controller.status.awaited}` : controller.stopped;
+      controller.stopped === ''
+        ? `Waiting for ${controller.status.waitingFor ?? 'workers'}`
+        : controller.stopped;
     return {
       type,
       status: 'False',
@@ -253,7 +258,7 @@ function availability({ observation }: StatusFacts): StatusCondition {
   if (counts.withoutQuorum > 0) {
     const message =
       `${counts.withoutQuorum} of ${counts.total} partitions are unavailable: ` +
-      `waiting for ${controller.status.awaited}`;
+      `waiting for ${controller.status.waitingFor ?? 'workers'}`;
     return { type, status: 'False', reason: 'PartitionsWithoutQuorum', message };
   }
   return {
@@ -269,9 +274,9 @@ function replication({ observation }: StatusFacts): StatusCondition {
   const type = 'FullyReplicated';
   if (controller === null)
     return { type, status: 'Unknown', reason: 'Starting', message: 'The controller is starting' };
-  const { total, fullyReplicated, fewCopies, moving } = toldCounts(controller) ?? noPartitions;
+  const { total, fullyReplicated, lowReplicationFactor, moving } = toldCounts(controller) ?? noPartitions;
   const full = total > 0 && fullyReplicated === total;
-  const few = fewCopies > 0 ? `; ${fewCopies} have fewer than three replicas` : '';
+  const few = lowReplicationFactor > 0 ? `; ${lowReplicationFactor} have fewer than three replicas` : '';
   const head = `${fullyReplicated} of ${total} partitions are fully replicated${few}`;
   const message = moving > 0 ? `${head}; ${moving} are moving` : head;
   return {
@@ -307,7 +312,7 @@ function security(observation: Observation): StatusCondition {
 /**
  * Returns the `BackupHealthy` condition. Serving does not depend on backups, so it never affects `Degraded`.
  */
-function backups({ cluster, backup: { state, text } }: Observation): StatusCondition {
+function backups({ cluster, backup: { state, message: text } }: Observation): StatusCondition {
   if (cluster.spec.backup.target === null) {
     const message = 'Backups are disabled: spec.backup.target is not set';
     return { type: 'BackupHealthy', status: 'False', reason: 'NoBackup', message };
@@ -336,7 +341,7 @@ function troubleOf(facts: StatusFacts): { reason: string; message: string } | nu
   if (failure !== null) return failure;
   if (rollout.stuck) return { reason: 'UpgradeStalled', message: rollout.awaited };
   const isLost = (known: WorkerView) =>
-    known.worker?.state === 'lost' && !isComing(known, observation.wallMs);
+    known.worker?.state === 'unreachable' && !isComing(known, observation.wallMs);
   const lost = view.workers.filter(isLost).map(({ id }) => id);
   if (lost.length > 0)
     return { reason: 'WorkersUnreachable', message: `Unreachable workers: ${lost.join(', ')}` };
@@ -364,7 +369,7 @@ function troubleOf(facts: StatusFacts): { reason: string; message: string } | nu
     return { reason: 'FieldsPruned', message: `An outdated CRD removed these fields: ${fields}. ${remedy}` };
   }
   if (refusals[0] !== undefined) return { reason: 'APIRequestRejected', message: refusals.join('; ') };
-  if (counts !== undefined && counts.fewCopies > 0 && controller?.ring) {
+  if (counts !== undefined && counts.lowReplicationFactor > 0 && controller?.ring) {
     const remedy =
       'For three replicas, run at least three workers and set spec.replicationFactor to 3 or omit it';
     return {

@@ -33,7 +33,7 @@ export class RunningApi {
       isConnected: (peer: string) => peer === 'b',
       attemptLastsMs: () => this.attemptLastsMs,
       lag: () => null,
-      putAside: { stores: 2, bytes: 3_000, keptStores: 1, keptBytes: 1_000 },
+      putAside: { count: 2, bytes: 3_000, retainedCount: 1, retainedBytes: 1_000 },
     };
     const views: ApiOptions['views'] = {
       ring: () => this.ring,

@@ -194,7 +194,7 @@ describe('cluster processes', () => {
     async (mode) => {
       const { api } = await started(mode);
       const answer = await askProcess(keys, question(api));
-      expect(answer).toMatchObject({ seenBy: 'a' });
+      expect(answer).toMatchObject({ reportedBy: 'a' });
       await expect(askProcess(strangers, question(api))).rejects.toThrow();
     },
   );

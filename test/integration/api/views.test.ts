@@ -45,12 +45,12 @@ describe('status endpoints', () => {
       ringVersion: 7,
       phase: 'degraded',
       workers: [
-        { id: 'a', url, pid: 42, state: 'up', zone: 'z1', primaries: 1, replicas: 1 },
+        { id: 'a', url, pid: 42, state: 'ready', zone: 'z1', primaries: 1, replicas: 1 },
         { id: 'b', state: 'draining', primaries: 0, replicas: 1 },
         { id: 'c', state: 'unreachable', replicas: 1 },
       ],
-      partitions: { total: 1, underReplicated: 1, withoutQuorum: 0, fewCopies: 0, moving: 0 },
-      seenBy: 'a',
+      partitions: { total: 1, underReplicated: 1, withoutQuorum: 0, lowReplicationFactor: 0, moving: 0 },
+      reportedBy: 'a',
     });
   });
 
@@ -73,7 +73,13 @@ describe('status endpoints', () => {
     for (const record of ring.partitions) record.voters = record.voters.filter(({ id }) => id === 'a');
     expect(await read('/v1/status')).toMatchObject({
       phase: 'degraded',
-      partitions: { total: 1, fullyReplicated: 1, underReplicated: 0, withoutQuorum: 0, fewCopies: 1 },
+      partitions: {
+        total: 1,
+        fullyReplicated: 1,
+        underReplicated: 0,
+        withoutQuorum: 0,
+        lowReplicationFactor: 1,
+      },
     });
   });
 
@@ -89,7 +95,7 @@ describe('status endpoints', () => {
         { id: 'c', reachable: false },
       ],
       quorum: 2,
-      safe: false,
+      toleratesReplicaLoss: false,
     });
   });
 
@@ -97,7 +103,7 @@ describe('status endpoints', () => {
     const before = slotAt(Date.now());
     for (let key = 0; key < 3; key += 1) expect((await api.put(`key-${key}`, 'x')).status).toBe(201);
     const activity = await read('/v1/activity', `/v1/activity?since=${before}`);
-    expect(activity).toMatchObject({ worker: 'a', run: 'run-a', slotMs });
+    expect(activity).toMatchObject({ worker: 'a', bootId: 'run-a', slotMs });
     const { slots, disk } = activity as Activity;
     const counts = slots.flatMap((slot) => slot.counts.map(([, writes]) => writes));
     expect(counts.reduce((sum, writes) => sum + writes, 0)).toBe(3);

@@ -25,7 +25,7 @@ import { testKeys } from '../../support/cluster-keys.js';
 
 const get = (...targets: string[]) => targets.map((target): HttpRequest => ({ method: 'GET', target }));
 const views = get(
-  ...['/', '/page/stream', '/ui/', '/v1/status', '/v1/safety', '/v1/ring'],
+  ...['/', '/page/stream', '/ui/', '/v1/status', '/v1/restart-safety', '/v1/ring'],
   ...['/livez', '/readyz', '/startupz', '/metrics'],
 );
 const backupViews = get('/v1/backups', '/v1/backups/first');

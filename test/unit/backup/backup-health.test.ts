@@ -17,30 +17,34 @@ function ended(phase: BackupProgress['phase'], markMs: number, reason = ''): Bac
 it('tracks the state of daily backups through success, failure and delay', () => {
   const measured = new BackupMeasurements();
   const at = (days: number) => backupHealth({ backups: measured, log: noLog }, startMs + days * dayMs);
-  expect(at(0)).toMatchObject({ state: 'none', text: 'Backups are disabled' });
+  expect(at(0)).toMatchObject({ state: 'none', message: 'Backups are disabled' });
   measured.hasTarget = true;
   expect(at(0)).toMatchObject({ state: 'unknown' });
   measured.lookFailure = 'AccessDenied';
-  expect(at(0)).toMatchObject({ state: 'failed', text: expect.stringContaining('AccessDenied') as unknown });
+  expect(at(0)).toMatchObject({
+    state: 'failed',
+    message: expect.stringContaining('AccessDenied') as unknown,
+  });
   measured.scheduled(dayMs, startMs);
   measured.found([]);
-  expect(at(1)).toMatchObject({ state: 'none', text: 'Waiting for the first scheduled backup' });
+  expect(at(1)).toMatchObject({ state: 'none', message: 'Waiting for the first scheduled backup' });
   expect(at(1.2)).toMatchObject({
     state: 'late',
-    text: 'There is no successful backup; the next was due at 2026-01-02T02:24:00Z',
+    message: 'There is no successful backup; the next was due at 2026-01-02T02:24:00Z',
   });
   measured.over(ended('Completed', startMs + dayMs));
   expect(at(2)).toMatchObject({
-    ...{ state: 'good', text: 'The latest successful backup is from 2026-01-02T00:00:00Z' },
-    ...{ lastGoodMs: startMs + dayMs, lastGoodBytes: 7, restorable: null },
+    ...{ state: 'good', message: 'The latest successful backup is from 2026-01-02T00:00:00Z' },
+    ...{ lastSuccessAtMs: startMs + dayMs, lastSuccessBytes: 7, recoveryWindow: null },
   });
   measured.over(ended('Failed', 0, 'AccessDenied.'));
   expect(at(2)).toMatchObject({
     state: 'failed',
-    text: 'The last backup failed: AccessDenied. The latest successful backup is from 2026-01-02T00:00:00Z',
+    message:
+      'The last backup failed: AccessDenied. The latest successful backup is from 2026-01-02T00:00:00Z',
   });
   measured.over(ended('Partial', 0, 'partition 1 has no primary'));
-  expect(at(2)).toMatchObject({ state: 'failed', text: expect.stringContaining('partial') as unknown });
+  expect(at(2)).toMatchObject({ state: 'failed', message: expect.stringContaining('partial') as unknown });
   measured.over(ended('Completed', startMs + dayMs));
   expect(at(2).state).toBe('good');
   expect(at(2.2).state).toBe('late');
@@ -54,7 +58,8 @@ it('reports the existing backups and the recovery window after a restart', () =>
   const log = Object.assign(new LogMeasurements(), { fromMs: startMs - dayMs, markedMs: startMs });
   expect(backupHealth({ backups: measured, log }, startMs + dayMs)).toMatchObject({
     state: 'good',
-    text: 'The latest successful backup is from 2026-01-01T00:00:00Z; any time from 2025-12-31T00:00:00Z onward can be restored',
+    message:
+      'The latest successful backup is from 2026-01-01T00:00:00Z; any time from 2025-12-31T00:00:00Z onward can be restored',
   });
 });
 
@@ -70,13 +75,13 @@ it('reports what the target contains now, unless the listing predates the last b
   backups.found([], startMs + 1);
   expect(health()).toMatchObject({
     state: 'failed',
-    lastGoodMs: 0,
-    text: expect.stringContaining('disappeared') as unknown,
+    lastSuccessAtMs: 0,
+    message: expect.stringContaining('disappeared') as unknown,
   });
   backups.over(ended('Completed', startMs + 2));
   expect(health().state).toBe('good');
   backups.useTarget('another');
-  expect(health()).toMatchObject({ state: 'unknown', lastGoodMs: 0 });
+  expect(health()).toMatchObject({ state: 'unknown', lastSuccessAtMs: 0 });
 });
 
 it('is late when the latest restore point exceeds the objective', () => {
@@ -87,6 +92,7 @@ it('is late when the latest restore point exceeds the objective', () => {
   expect(backupHealth({ backups, log }, startMs + 60_000).state).toBe('good');
   expect(backupHealth({ backups, log }, startMs + 106_000)).toMatchObject({
     state: 'late',
-    text: 'The latest restore point (2026-01-01T00:00:00Z) is older than the recovery point objective of 60 s: AccessDenied',
+    message:
+      'The latest restore point (2026-01-01T00:00:00Z) is older than the recovery point objective of 60 s: AccessDenied',
   });
 });

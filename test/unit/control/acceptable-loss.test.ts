@@ -13,7 +13,7 @@ const small = { partitionCount: 8, workers: 4 };
 const lostWorkers = ['w1', 'w2'];
 
 function loss(cluster: FakeCluster) {
-  return cluster.controllers.get('c1')?.status().acceptableLoss ?? null;
+  return cluster.controllers.get('c1')?.status().unconfirmedDataLoss ?? null;
 }
 
 /** Returns the partitions that have a voter on both of the lost disks. */
@@ -42,8 +42,8 @@ describe('after two of three disks are lost', () => {
     cluster.run(15_000);
     expect(loss(cluster)?.partitions).toEqual(partitions);
     expect(loss(cluster)?.emptyPartitions).toEqual([]);
-    expect(loss(cluster)?.text).toContain('w1, w2 on new disks');
-    expect(cluster.controllers.get('c1')?.status().awaited).toContain(loss(cluster)?.code);
+    expect(loss(cluster)?.message).toContain('w1, w2 on new disks');
+    expect(cluster.controllers.get('c1')?.status().waitingFor).toContain(loss(cluster)?.token);
   });
 
   it('the loss is not accepted with a wrong code', () => {
@@ -61,7 +61,7 @@ describe('after two of three disks are lost', () => {
       return [...cluster.worker(survivor?.id ?? '').replica(partition).log];
     });
     cluster.run(20_000);
-    cluster.acceptedLoss = loss(cluster)?.code ?? '';
+    cluster.acceptedLoss = loss(cluster)?.token ?? '';
     cluster.run(30_000);
     expect(loss(cluster)).toBeNull();
     expectFull(cluster);
@@ -80,7 +80,7 @@ describe('after two of three disks are lost', () => {
     for (const id of lostWorkers) cluster.worker(id).kill();
     for (const id of lostWorkers) cluster.worker(id).start({ wiped: true });
     cluster.run(20_000);
-    const code = loss(cluster)?.code ?? '';
+    const code = loss(cluster)?.token ?? '';
     cluster.worker('w1').kill();
     Object.assign(cluster.worker('w1'), { storeId, store, replicas, ring });
     cluster.worker('w1').start();
@@ -98,7 +98,7 @@ it('offers no confirmation code until the replacement delay has passed', () => {
   cluster.run(50_000);
   expect(loss(cluster)).toBeNull();
   cluster.run(20_000);
-  expect(loss(cluster)?.text).toContain('w1, w2 away: if their disks exist, bring them back instead');
+  expect(loss(cluster)?.message).toContain('w1, w2 away: if their disks exist, bring them back instead');
 });
 
 it.each([
@@ -113,7 +113,7 @@ it.each([
   if (isNew) cluster.startController();
   cluster.run(20_000);
   expect(loss(cluster)?.emptyPartitions).toEqual([0, 1, 2, 3]);
-  cluster.acceptedLoss = loss(cluster)?.code ?? '';
+  cluster.acceptedLoss = loss(cluster)?.token ?? '';
   cluster.run(30_000);
   expectFull(cluster);
 });

@@ -22,11 +22,13 @@ function withoutDocument(comesBack: 'wiped' | 'never'): { cluster: FakeCluster; 
 it('delays the confirmation code while workers may return, and ignores a wrong code', () => {
   const { cluster, controller } = withoutDocument('never');
   cluster.run(4_000);
-  expect(controller.status().acceptableLoss).toBeNull();
+  expect(controller.status().unconfirmedDataLoss).toBeNull();
   cluster.run(10_000);
-  const { awaited, acceptableLoss } = controller.status();
-  expect(acceptableLoss?.text).toContain('w1, w2 away: if their disks exist, bring them back instead');
-  expect(awaited).toContain(acceptableLoss?.code);
+  const { waitingFor, unconfirmedDataLoss } = controller.status();
+  expect(unconfirmedDataLoss?.message).toContain(
+    'w1, w2 away: if their disks exist, bring them back instead',
+  );
+  expect(waitingFor).toContain(unconfirmedDataLoss?.token);
   cluster.acceptedLoss = '0000-0000';
   cluster.run(10_000);
   expect(cluster.document).toBeNull();
@@ -38,7 +40,7 @@ it.each(['wiped', 'never'] as const)(
     const { cluster, controller } = withoutDocument(comesBack);
     cluster.run(15_000);
     for (let given = 0; given < 3; given += 1) {
-      cluster.acceptedLoss = controller.status().acceptableLoss?.code ?? '';
+      cluster.acceptedLoss = controller.status().unconfirmedDataLoss?.token ?? '';
       cluster.run(20_000);
     }
     expect(cluster.notes.some(({ fields }) => fields.event === 'data_loss_accepted')).toBe(true);
@@ -51,7 +53,7 @@ it.each(['wiped', 'never'] as const)(
 it('invalidates the confirmation code once one of the disks returns', () => {
   const { cluster, controller } = withoutDocument('never');
   cluster.run(15_000);
-  const { code = '' } = controller.status().acceptableLoss ?? {};
+  const { token: code = '' } = controller.status().unconfirmedDataLoss ?? {};
   expect(code).not.toBe('');
   cluster.worker('w1').start();
   cluster.run(100);

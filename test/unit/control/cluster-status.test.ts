@@ -37,10 +37,10 @@ describe('a partition with no serving primary', () => {
     for (const { id } of record.voters) cluster.worker(id).replica(0).commitSeq = 1_000;
     cluster.worker(record.primary.id).kill();
     cluster.run(10_000);
-    const { partitions, phase, awaited } = statusOf(cluster);
+    const { partitions, message, waitingFor } = statusOf(cluster);
     expect(partitions.withoutQuorum).toBe(1);
-    expect(phase).toBe('1 partition without quorum');
-    expect(awaited).toMatch(/^a primary of partition 0: committed up to 1000, but no store/);
+    expect(message).toBe('1 partition without quorum');
+    expect(waitingFor).toMatch(/^a primary of partition 0: committed up to 1000, but no store/);
     expect(quorumNotes(cluster)).toEqual([expect.stringMatching(/^1: committed up to 1000/)]);
   });
 
@@ -77,21 +77,24 @@ describe('low replication', () => {
   it.each([
     [1, 'only 1 copy of each partition'],
     [2, 'only 2 copies of each partition'],
-  ])('is reported when the replication factor is %i', (replicationFactor, phase) => {
+  ])('is reported when the replication factor is %i', (replicationFactor, message) => {
     const cluster = settledCluster({ replicationFactor });
     const { partitions, ...status } = statusOf(cluster);
-    expect(status).toMatchObject({ phase, awaited: 'nothing' });
-    expect(partitions).toMatchObject({ fullyReplicated: 16, fewCopies: 16 });
+    expect(status).toMatchObject({ message, waitingFor: null });
+    expect(partitions).toMatchObject({ fullyReplicated: 16, lowReplicationFactor: 16 });
   });
 
   it('is reported when a worker stays down, but not during a brief outage', () => {
     const cluster = settledCluster({ workers: 3 });
-    expect(statusOf(cluster)).toMatchObject({ phase: 'fully replicated', partitions: { fewCopies: 0 } });
+    expect(statusOf(cluster)).toMatchObject({
+      message: 'fully replicated',
+      partitions: { lowReplicationFactor: 0 },
+    });
     cluster.worker('w1').kill();
     cluster.run(3_000);
-    expect(statusOf(cluster).partitions).toMatchObject({ underReplicated: 16, fewCopies: 0 });
+    expect(statusOf(cluster).partitions).toMatchObject({ underReplicated: 16, lowReplicationFactor: 0 });
     cluster.run(5_000);
-    expect(statusOf(cluster).partitions).toMatchObject({ underReplicated: 16, fewCopies: 16 });
+    expect(statusOf(cluster).partitions).toMatchObject({ underReplicated: 16, lowReplicationFactor: 16 });
   });
 });
 
@@ -104,7 +107,10 @@ describe('the default replication factor', () => {
     expect(cluster.document?.replicationFactor).toBe(3);
     expectFull(cluster, 120_000);
     expectIntact(cluster);
-    expect(statusOf(cluster)).toMatchObject({ phase: 'fully replicated', partitions: { fewCopies: 0 } });
+    expect(statusOf(cluster)).toMatchObject({
+      message: 'fully replicated',
+      partitions: { lowReplicationFactor: 0 },
+    });
     for (const id of ['w1', 'w2']) cluster.wish(id, 'remove');
     cluster.run(10_000);
     expect(cluster.document?.replicationFactor).toBe(3);
@@ -129,6 +135,6 @@ describe('workers before bootstrap', () => {
     cluster.run(3_000);
     cluster.worker('w0').kill();
     cluster.run(20_000);
-    expect(statusOf(cluster).workers[0]?.state).toBe('lost');
+    expect(statusOf(cluster).workers[0]?.state).toBe('unreachable');
   });
 });

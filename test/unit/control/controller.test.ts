@@ -12,7 +12,7 @@ describe('the initial ring', () => {
       expect(epoch).toBeGreaterThan(0);
       expect(voters).toHaveLength(3);
     }
-    expect(cluster.controllers.get('c1')?.status().phase).toBe('fully replicated');
+    expect(cluster.controllers.get('c1')?.status().message).toBe('fully replicated');
   });
 
   it('waits for a majority of workers that satisfies the replication factor', () => {
@@ -21,7 +21,7 @@ describe('the initial ring', () => {
     cluster.startController();
     cluster.run(8_000);
     expect(cluster.document).toBeNull();
-    expect(cluster.controllers.get('c1')?.status().awaited).toContain('3 of 5 workers');
+    expect(cluster.controllers.get('c1')?.status().waitingFor).toContain('3 of 5 workers');
     cluster.worker('w2').start();
     expectFull(cluster);
   });
@@ -122,7 +122,7 @@ describe('multiple worker failures', () => {
     cluster.run(10_000);
     const status = cluster.controllers.get('c1')?.status();
     expect(status?.partitions.withoutQuorum).toBe(cluster.partitionCount);
-    expect(status?.awaited).toContain('w0');
+    expect(status?.waitingFor).toContain('w0');
     cluster.worker('w0').start();
     cluster.run(6_000);
     expectIntact(cluster);

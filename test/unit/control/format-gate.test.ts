@@ -20,8 +20,8 @@ function formatOf(cluster: FakeCluster): number {
   return cluster.document?.formatVersion ?? 0;
 }
 
-function rollbackTo(cluster: FakeCluster): unknown {
-  return cluster.controllers.get('c1')?.status().rollbackTo;
+function minRollbackVersion(cluster: FakeCluster): unknown {
+  return cluster.controllers.get('c1')?.status().minRollbackVersion;
 }
 
 function upgrade(cluster: FakeCluster, ids: readonly string[]): void {
@@ -45,7 +45,7 @@ afterEach(() => {
 describe('a new data format', () => {
   it('is enabled from the start in a new cluster', () => {
     const cluster = settledCluster({ ...small, readsFormat: next });
-    expect([formatOf(cluster), rollbackTo(cluster)]).toEqual([next, nextRelease]);
+    expect([formatOf(cluster), minRollbackVersion(cluster)]).toEqual([next, nextRelease]);
   });
 
   it('is required by requests that write it', () => {
@@ -61,9 +61,9 @@ describe('a new data format', () => {
     cluster.run(2 * dayMs);
     upgrade(cluster, ['w3']);
     cluster.run(0.8 * dayMs);
-    expect([formatOf(cluster), rollbackTo(cluster)]).toEqual([current, currentRelease]);
+    expect([formatOf(cluster), minRollbackVersion(cluster)]).toEqual([current, currentRelease]);
     cluster.run(0.4 * dayMs);
-    expect([formatOf(cluster), rollbackTo(cluster)]).toEqual([next, nextRelease]);
+    expect([formatOf(cluster), minRollbackVersion(cluster)]).toEqual([next, nextRelease]);
     expectIntact(cluster);
   });
 

@@ -18,7 +18,7 @@ describe('a controller that temporarily reaches no worker', () => {
     for (const id of ids) cluster.cut('c1', id);
     cluster.run(20_000);
     const status = cluster.controllers.get('c1')?.status();
-    expect(status?.workers.map(({ state }) => state)).toEqual(ids.map(() => 'lost'));
+    expect(status?.workers.map(({ state }) => state)).toEqual(ids.map(() => 'unreachable'));
     expect(status?.partitions.withoutQuorum).toBe(cluster.partitionCount);
     cluster.heal();
     for (const id of ids) if (!first.includes(id)) cluster.cut('c1', id);

@@ -296,7 +296,7 @@ describe('the persisted ring', () => {
     cluster.unreadable = 'a newer release wrote it';
     const controller = cluster.startController('c2');
     cluster.run(10_000);
-    expect(controller.status().awaited).toBe('the ring document: a newer release wrote it');
+    expect(controller.status().waitingFor).toBe('the ring document: a newer release wrote it');
     const told = cluster.notes.filter(({ message }) => message === 'ring document not read');
     expect(told.map(({ fields }) => fields)).toEqual([{ reason: 'a newer release wrote it' }]);
     expect(cluster.swaps).toBe(0);
@@ -344,7 +344,7 @@ describe('the persisted ring', () => {
     const controller = cluster.startController('c2');
     cluster.run(10_000);
     expect(cluster.document).toBeNull();
-    expect(controller.status().awaited).toContain('w1, w2');
+    expect(controller.status().waitingFor).toContain('w1, w2');
     cluster.worker('w1').start();
     cluster.run(20_000);
     expectFull(cluster);

@@ -43,7 +43,7 @@ describe('restart safety', () => {
     expect(idsOf(found, ({ withoutQuorum }) => withoutQuorum === 1)).toEqual(['a', 'b']);
     expect(restartText(found)).toBe(
       'a, b and d should not be restarted now: ' +
-        'wait for c, which is lost; 1 partition would be without a quorum.',
+        'wait for c, which is unreachable; 1 partition would be without a quorum.',
     );
   });
 

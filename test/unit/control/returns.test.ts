@@ -17,7 +17,10 @@ describe('a worker that connects', () => {
     const late = cluster.addWorker('w9');
     late.alive = false;
     cluster.run(awayMs);
-    expect(cluster.controllers.get('c1')?.status().workers.at(-1)).toMatchObject({ id: 'w9', state: 'lost' });
+    expect(cluster.controllers.get('c1')?.status().workers.at(-1)).toMatchObject({
+      id: 'w9',
+      state: 'unreachable',
+    });
     late.start();
     cluster.run(awayMs);
     expect(cluster.controllers.get('c1')?.status().workers.at(-1)).toMatchObject({

@@ -49,10 +49,10 @@ export interface Sketch {
 
 const noBackup: BackupSnapshot = {
   state: 'none',
-  text: 'Backups are disabled',
-  lastGoodMs: 0,
-  lastGoodBytes: 0,
-  restorable: null,
+  message: 'Backups are disabled',
+  lastSuccessAtMs: 0,
+  lastSuccessBytes: 0,
+  recoveryWindow: null,
 };
 
 export function observed(sketch: Sketch): Observation {
@@ -80,9 +80,10 @@ export function observed(sketch: Sketch): Observation {
         epochCounter: 7,
         partitionCount: total,
         replicationFactor: 3,
-        phase: '',
+        phase: 'ready',
+        message: '',
         rejectedConfiguration: sketch.rejectedConfiguration,
-        awaited: sketch.awaited ?? 'something',
+        waitingFor: sketch.awaited ?? 'something',
         workers: workers.map((worker, ordinal) => statusOf(worker, ordinal)),
         partitions: noRing
           ? noPartitions
@@ -90,12 +91,12 @@ export function observed(sketch: Sketch): Observation {
               ...noPartitions,
               total,
               fullyReplicated: total - underReplicated,
-              fewCopies: sketch.copies === undefined ? 0 : total,
+              lowReplicationFactor: sketch.copies === undefined ? 0 : total,
               underReplicated,
               settling,
             },
-        acceptableLoss: null,
-        rollbackTo: null,
+        unconfirmedDataLoss: null,
+        minRollbackVersion: null,
       },
     },
     keyProblem: '',
@@ -158,7 +159,7 @@ function statusOf({ state = 'ready', primaries = 1 }: WorkerSketch, ordinal: num
     replicas: 3,
     learners: 0,
     diskFull: false,
-    putAside: { stores: 0, bytes: 0, keptStores: 0, keptBytes: 0 },
+    quarantine: { count: 0, bytes: 0, retainedCount: 0, retainedBytes: 0 },
   };
 }
 

@@ -132,7 +132,7 @@ describe('volumes', () => {
     { name: 'the list of nodes is unknown', change: { zones: undefined }, given: false },
     {
       name: 'its pod is on a node',
-      change: { workers: [{ pod: 'unready', state: 'lost', node: 'n2' }, {}, {}] },
+      change: { workers: [{ pod: 'unready', state: 'unreachable', node: 'n2' }, {}, {}] },
       given: false,
     },
     { name: 'its worker sends heartbeats', change: { workers: [{ pod: 'unready' }, {}, {}] }, given: false },
@@ -141,7 +141,11 @@ describe('volumes', () => {
     { name: 'the cluster is paused', change: { spec: { paused: true } }, given: false },
   ])('are deleted only if their node is certainly gone: $name', ({ change, given }) => {
     const claims = [claim(0, { node: 'gone' }), claim(1, { node: 'n2' })];
-    const workers: Sketch['workers'] = [{ pod: 'unready', state: 'lost' }, { node: 'n2' }, { node: 'n2' }];
+    const workers: Sketch['workers'] = [
+      { pod: 'unready', state: 'unreachable' },
+      { node: 'n2' },
+      { node: 'n2' },
+    ];
     const { lostVolumes } = planCluster(observed({ workers, claims, zones: { n2: '' }, ...change }));
     expect(lostVolumes.map((lost) => lost.claim)).toEqual(given ? ['data-kv-worker-0'] : []);
   });

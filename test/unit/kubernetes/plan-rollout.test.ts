@@ -20,9 +20,9 @@ const rows: { name: string; sketch: Sketch; steps: string[]; awaited?: RegExp; s
   },
   {
     name: 'waits while another worker is dead',
-    sketch: { workers: [old, old, { state: 'lost' }, old] },
+    sketch: { workers: [old, old, { state: 'unreachable' }, old] },
     steps: [],
-    awaited: /kv-worker-2, which is lost/,
+    awaited: /kv-worker-2, which is unreachable/,
   },
   {
     name: 'waits while another pod is not ready',
@@ -110,7 +110,7 @@ const rows: { name: string; sketch: Sketch; steps: string[]; awaited?: RegExp; s
   },
   {
     name: 'stalls when a new pod is broken',
-    sketch: { workers: [{ pod: 'broken', state: 'lost' }, old, old, old], mark: 'kv-worker-0/before' },
+    sketch: { workers: [{ pod: 'broken', state: 'unreachable' }, old, old, old], mark: 'kv-worker-0/before' },
     steps: [],
     awaited: /kv-worker-0 is failing after the update: CrashLoopBackOff: back-off/,
     stuck: true,
@@ -118,7 +118,7 @@ const rows: { name: string; sketch: Sketch; steps: string[]; awaited?: RegExp; s
   {
     name: 'immediately deletes an outdated pod that is broken',
     sketch: {
-      workers: [{ ...old, pod: 'broken', state: 'lost' }, old, old, old],
+      workers: [{ ...old, pod: 'broken', state: 'unreachable' }, old, old, old],
       mark: 'kv-worker-0/before',
     },
     steps: ['delete kv-worker-0 pod-0 100'],

@@ -38,10 +38,10 @@ describe('the status', () => {
   it.each([
     ['certificate', 'the TLS certificate'],
     ['access_policy', 'the access policy'],
-  ] as const)('is degraded while a worker rejects its %s', (kind, text) => {
+  ] as const)('is degraded while a worker rejects its %s', (kind, message) => {
     expect(told({ rejectedConfiguration: [{ worker: 'kv-worker-1', kind }] })).toMatchObject({
       bad: 'True',
-      degraded: expect.stringMatching(`^kv-worker-1 rejects .*${text}`),
+      degraded: expect.stringMatching(`^kv-worker-1 rejects .*${message}`),
     });
   });
 
@@ -85,7 +85,7 @@ describe('BackupHealthy', () => {
   });
 
   it('is a separate condition that does not affect Degraded', () => {
-    const late = { lastGoodMs: 0, lastGoodBytes: 0, restorable: null, text: 'It is late' };
+    const late = { lastSuccessAtMs: 0, lastSuccessBytes: 0, recoveryWindow: null, message: 'It is late' };
     const observation = observed({
       workers: [ready, ready, ready, ready],
       spec: { backup: { target: { claim: { name: 'backups' } } } },
@@ -116,7 +116,7 @@ describe('a replication factor below three', () => {
 });
 
 describe('a worker that is added back after a scale-down', () => {
-  const gone = { state: 'lost', holds: false } as const;
+  const gone = { state: 'unreachable', holds: false } as const;
   const withLast = (last: WorkerSketch) => told({ workers: [ready, ready, ready, ready, last] });
 
   it('is reported as scaling up while its new pod may still start', () => {
@@ -127,7 +127,7 @@ describe('a worker that is added back after a scale-down', () => {
     ['its pod is broken', { ...gone, pod: 'broken' }],
     ['its pod is terminating', { ...gone, pod: 'terminating' }],
     ['it has no pod', { ...gone, pod: 'none' }],
-    ['it has replicas in the ring', { state: 'lost', pod: 'unready' }],
+    ['it has replicas in the ring', { state: 'unreachable', pod: 'unready' }],
   ])('is reported as degraded when %s', (_why, last) => {
     expect(withLast(last)).toMatchObject({ phase: 'Degraded', bad: 'True' });
   });

@@ -11,7 +11,7 @@ const withdrawn = (sketch: Sketch) => planCluster(observed(sketch)).withdrawals.
 
 describe('marking pods not ready', () => {
   it('sets Ready to False for a dead worker and leaves other conditions unchanged', () => {
-    const { withdrawals } = planCluster(observed({ workers: [{}, { state: 'lost' }, {}, {}] }));
+    const { withdrawals } = planCluster(observed({ workers: [{}, { state: 'unreachable' }, {}, {}] }));
     expect(withdrawals).toEqual([
       {
         pod: 'kv-worker-1',
@@ -31,30 +31,37 @@ describe('marking pods not ready', () => {
   });
 
   it('marks several dead workers, as long as half of all workers are reachable', () => {
-    expect(withdrawn({ workers: [{ state: 'lost' }, {}, { state: 'lost' }, {}] })).toHaveLength(2);
+    expect(withdrawn({ workers: [{ state: 'unreachable' }, {}, { state: 'unreachable' }, {}] })).toHaveLength(
+      2,
+    );
     expect(
-      withdrawn({ workers: [{ state: 'lost' }, {}, { state: 'lost' }, { state: 'suspected' }] }),
+      withdrawn({
+        workers: [{ state: 'unreachable' }, {}, { state: 'unreachable' }, { state: 'suspected' }],
+      }),
     ).toEqual([]);
   });
 
   it('skips pods that are already not ready or are terminating', () => {
-    const lost = (pod: 'withdrawn' | 'unready' | 'terminating') => ({ state: 'lost', pod }) as const;
+    const lost = (pod: 'withdrawn' | 'unready' | 'terminating') => ({ state: 'unreachable', pod }) as const;
     expect(withdrawn({ workers: [{}, {}, {}, lost('withdrawn')] })).toEqual([]);
     expect(withdrawn({ workers: [{}, {}, {}, lost('unready')] })).toEqual([]);
     expect(withdrawn({ workers: [{}, {}, {}, lost('terminating')] })).toEqual([]);
   });
 
   it('waits until the controller has had time to receive heartbeats from all workers', () => {
-    expect(withdrawn({ workers: [{}, { state: 'lost' }, {}, {}], settled: false })).toEqual([]);
+    expect(withdrawn({ workers: [{}, { state: 'unreachable' }, {}, {}], settled: false })).toEqual([]);
   });
 
   it('continues while the cluster is paused, as failover does', () => {
-    expect(withdrawn({ spec: { paused: true }, workers: [{}, { state: 'lost' }, {}, {}] })).toHaveLength(1);
+    expect(
+      withdrawn({ spec: { paused: true }, workers: [{}, { state: 'unreachable' }, {}, {}] }),
+    ).toHaveLength(1);
   });
 
   it('does not make an outdated pod eligible for immediate deletion', () => {
     const steps = (pod: 'withdrawn' | 'unready') =>
-      planCluster(observed({ workers: [{}, {}, {}, { state: 'lost', pod, outdated: true }] })).rollout.steps;
+      planCluster(observed({ workers: [{}, {}, {}, { state: 'unreachable', pod, outdated: true }] })).rollout
+        .steps;
     expect(steps('unready').map(({ type }) => type)).toEqual(['deletePod']);
     expect(steps('withdrawn').map(({ type }) => type)).not.toContain('deletePod');
   });

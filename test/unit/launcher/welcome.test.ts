@@ -13,36 +13,31 @@ function processes(workers: number): Shown[] {
 
 describe('the welcome message', () => {
   it('suggests killing a worker when that is safe', () => {
-    const view = { phase: 'fully replicated', awaited: 'nothing', isSafe: true };
+    const view = { message: 'fully replicated', waitingFor: null, isSafe: true };
     const text = welcomeText(processes(4), view, 'here');
     expect(text).toContain('nothing is lost:\n\n  kill -9 101\n');
     expect(text).not.toContain('three copies');
   });
 
   it.each([
-    [
-      1,
-      'only 1 copy of each partition',
-      'nothing',
-      /only 1 copy of each partition\. Three copies take three/,
-    ],
-    [4, 'only 2 copies of each partition', 'nothing', /Start it with --replication-factor 0 to have three\./],
+    [1, 'only 1 copy of each partition', null, /only 1 copy of each partition\. Three copies take three/],
+    [4, 'only 2 copies of each partition', null, /Start it with --replication-factor 0 to have three\./],
     [4, '256 partitions under-replicated', 'replicas', /three copies: 256 partitions under-replicated\.\n/],
-  ])('warns instead for %i workers with %s', (workers, phase, awaited, expected) => {
-    const text = welcomeText(processes(workers), { phase, awaited, isSafe: false }, 'here');
+  ])('warns instead for %i workers with %s', (workers, message, waitingFor, expected) => {
+    const text = welcomeText(processes(workers), { message, waitingFor, isSafe: false }, 'here');
     expect(text).toMatch(expected);
     expect(text).not.toContain('nothing is lost');
   });
 
   it('adds a bearer token to the examples when access control is enabled', () => {
-    const view = { phase: 'fully replicated', awaited: 'nothing', isSafe: true };
+    const view = { message: 'fully replicated', waitingFor: null, isSafe: true };
     const requests = (hasRules: boolean) =>
       welcomeText(processes(4), view, 'here', { hasRules }).match(/curl.* -H "Authorization: Bearer /g);
     expect([requests(true)?.length, requests(false)]).toEqual([3, null]);
   });
 
   it('shows commands for use from the host when running in a container', () => {
-    const view = { phase: 'fully replicated', awaited: 'nothing', isSafe: true };
+    const view = { message: 'fully replicated', waitingFor: null, isSafe: true };
     const text = welcomeText(processes(4), view, '/data', { container: '4f1c' });
     expect(text).toContain(`\n  docker exec 4f1c sh -c 'kill -9 101'\n`);
     expect(text).toContain('-v kvorum:/data');

@@ -166,9 +166,14 @@ describe('text formatting', () => {
 
   it('shows the age of the latest backup and formats timestamps', () => {
     const now = new Date(2026, 11, 18, 3, 0, 40).getTime();
-    const backup = { state: 'good', text: 'All is well', lastGoodBytes: 1, restorable: null } as const;
-    expect(backupText({ ...backup, lastGoodMs: now - 7_200_000 }, now)).toBe('2 h old. All is well.');
-    expect(backupText({ ...backup, lastGoodMs: 0 }, now)).toBe('All is well.');
+    const backup = {
+      state: 'good',
+      message: 'All is well',
+      lastSuccessBytes: 1,
+      recoveryWindow: null,
+    } as const;
+    expect(backupText({ ...backup, lastSuccessAtMs: now - 7_200_000 }, now)).toBe('2 h old. All is well.');
+    expect(backupText({ ...backup, lastSuccessAtMs: 0 }, now)).toBe('All is well.');
     expect(moment(now - 60_000, now)).toBe('02:59:40');
     expect(moment(new Date(2026, 11, 3).getTime(), now)).toBe('Dec 3 00:00:00');
   });

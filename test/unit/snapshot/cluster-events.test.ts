@@ -12,7 +12,7 @@ function started() {
     fullyReplicated: 64,
     underReplicated: 0,
     withoutQuorum: 0,
-    fewCopies: 0,
+    lowReplicationFactor: 0,
     moving: 0,
     settling: 0,
   };

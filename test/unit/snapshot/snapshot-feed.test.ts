@@ -130,7 +130,7 @@ describe('SnapshotFeed', () => {
     expect(snapshot().head).toMatchObject({ condition: 'standby', active: 'the other', controller: 'me' });
     looks.active = 'me';
     timers.advance(300);
-    expect(snapshot().head).toMatchObject({ condition: 'starting', awaited: 'the KvorumCluster object' });
+    expect(snapshot().head).toMatchObject({ condition: 'starting', waitingFor: 'the KvorumCluster object' });
     looks.blind = false;
     timers.advance(300);
     expect(snapshot().head).toMatchObject({ condition: 'healthy', active: 'me' });
@@ -140,7 +140,7 @@ describe('SnapshotFeed', () => {
 describe('recent worker activity', () => {
   const answer = (run: string, slot: number, writes: number) => ({
     worker: 'a',
-    run,
+    bootId: run,
     slotMs,
     slots: [{ slot, failed: 1, counts: [[bucketOf(2), writes]] }],
     disk: { usedBytes: 10, freeBytes: 90 },
@@ -183,6 +183,11 @@ describe('recent worker activity', () => {
     expect(activities.slots()).toEqual([]);
   });
 
+  it('is accepted from a worker of release 0.2.0', () => {
+    const { bootId, ...others } = answer('boot', 7, 1);
+    expect(parseActivity({ ...others, run: bootId })).toMatchObject({ run: 'boot' });
+  });
+
   it('is rejected if it is malformed', () => {
     const good = answer('run', 7, 1);
     expect(parseActivity(good)).toMatchObject({ run: 'run', disk: { used: 10, free: 90 } });
@@ -193,7 +198,7 @@ describe('recent worker activity', () => {
       'text',
       [],
       {},
-      { ...good, run: 5 },
+      { ...good, bootId: 5 },
       { ...good, slotMs: 1 },
       { ...good, slots: {} },
       { ...good, slots: Array.from({ length: 1_000 }, () => good.slots[0]) },

@@ -45,8 +45,8 @@ describe('the snapshot of a partition', () => {
     });
     expect(snapshot.head).toMatchObject({
       condition: 'healthy',
-      phase: 'fully replicated',
-      awaited: 'nothing',
+      message: 'fully replicated',
+      waitingFor: null,
     });
     expect(snapshot.works).toEqual([]);
     expect(snapshot.ages).toEqual([0, 0, 0, 0]);
@@ -55,8 +55,8 @@ describe('the snapshot of a partition', () => {
   it('is leaderless from the loss of its primary to the end of the failover', () => {
     const snapshot = seen((scene) => scene.dead('a', 1_000));
     expect(stateOf(snapshot)).toBe('leaderless');
-    expect(snapshot.head).toMatchObject({ condition: 'unavailable', phase: 'failing over 1 partition' });
-    expect(snapshot.workers.map(({ state }) => state)).toEqual(['lost', 'ready', 'ready', 'ready']);
+    expect(snapshot.head).toMatchObject({ condition: 'unavailable', message: 'failing over 1 partition' });
+    expect(snapshot.workers.map(({ state }) => state)).toEqual(['unreachable', 'ready', 'ready', 'ready']);
   });
 
   it('is not leaderless before a new primary has had time to report that it is serving', () => {
@@ -95,7 +95,7 @@ describe('the snapshot of a partition', () => {
       scene.dead('b', 1);
     });
     expect(stateOf(snapshot)).toBe('noQuorum');
-    expect(snapshot.head).toMatchObject({ condition: 'unavailable', phase: '1 partition without quorum' });
+    expect(snapshot.head).toMatchObject({ condition: 'unavailable', message: '1 partition without quorum' });
   });
 
   it('is without quorum when enough voters are up but none can be the leader', () => {
@@ -105,8 +105,8 @@ describe('the snapshot of a partition', () => {
     });
     expect(stateOf(snapshot)).toBe('noQuorum');
     expect(snapshot.head).toMatchObject({
-      ...{ condition: 'unavailable', phase: '1 partition without quorum' },
-      awaited: 'a primary of partition 0: their disks lost what they had acknowledged',
+      ...{ condition: 'unavailable', message: '1 partition without quorum' },
+      waitingFor: 'a primary of partition 0: their disks lost what they had acknowledged',
     });
   });
 
@@ -117,7 +117,7 @@ describe('the snapshot of a partition', () => {
     });
     expect(stateOf(snapshot)).toBe('few');
     expect(snapshot.head).toMatchObject({
-      ...{ condition: 'fewCopies', phase: 'only 2 copies of each partition', awaited: 'nothing' },
+      ...{ condition: 'lowReplicationFactor', message: 'only 2 copies of each partition', waitingFor: null },
     });
   });
 
@@ -126,7 +126,7 @@ describe('the snapshot of a partition', () => {
       for (const facts of scene.workers.all()) Object.assign(facts, { liveness: 'unknown', storeId: '' });
     });
     expect(stateOf(snapshot)).toBe('unheard');
-    expect(snapshot.head).toMatchObject({ condition: 'starting', phase: 'listening' });
+    expect(snapshot.head).toMatchObject({ condition: 'starting', message: 'listening' });
     expect(snapshot.ages).toEqual([null, null, null, null]);
     const partly = seen((scene) => {
       Object.assign(scene.facts('a'), { complete: false, replicas: new Map() });
@@ -158,11 +158,11 @@ describe('the snapshot without a ring', () => {
     const scene = new Scene();
     const bare = { record: null, view: null };
     const waiting = snapshotOf(sightOf(scene, { ...bare, awaited: 'a majority of the workers' }));
-    expect(waiting.head).toMatchObject({ condition: 'starting', awaited: 'a majority of the workers' });
+    expect(waiting.head).toMatchObject({ condition: 'starting', waitingFor: 'a majority of the workers' });
     expect(waiting.partitions).toEqual([]);
     expect(waiting.workers).toHaveLength(4);
     const stopped = snapshotOf(sightOf(scene, { ...bare, halted: 'the document is older than the workers' }));
-    expect(stopped.head).toMatchObject({ condition: 'stopped', phase: 'stopped' });
-    expect(stopped.head.awaited).toBe('the document is older than the workers');
+    expect(stopped.head).toMatchObject({ condition: 'stopped', message: 'halted' });
+    expect(stopped.head.waitingFor).toBe('the document is older than the workers');
   });
 });

@@ -1,0 +1,36 @@
+/** Parses status and backup responses. During an upgrade or after a rollback, they come from release 0.2.0. */
+
+/** Current field names by their former name. */
+const fieldNames = new Map([
+  ['seenBy', 'reportedBy'],
+  ['awaited', 'waitingFor'],
+  ['fewCopies', 'lowReplicationFactor'],
+  ['text', 'message'],
+  ['endedAtMs', 'completedAtMs'],
+  ['markMs', 'recoveryPointMs'],
+  ['archived', 'partitionsCompleted'],
+]);
+
+/** Current values by current field name and former value. */
+const values = new Map<string, string | null>([
+  ['waitingFor=nothing', null],
+  ['state=up', 'ready'],
+  ['state=lost', 'unreachable'],
+  ['phase=Checking', 'Verifying'],
+  ['phase=Good', 'Completed'],
+]);
+
+/** Parses a JSON response, and translates the former names that the CLI reads. Throws `SyntaxError`. */
+export function parseResponse(text: string): unknown {
+  return JSON.parse(text, (_name, parsed: unknown) => {
+    if (typeof parsed !== 'object' || parsed === null || Array.isArray(parsed)) return parsed;
+    const fields = Object.entries(parsed).map(([former, value]: [string, unknown]) => {
+      // Only `/v1/explain` has renamed `safe`.
+      const name =
+        former === 'safe' && 'voters' in parsed ? 'toleratesReplicaLoss' : (fieldNames.get(former) ?? former);
+      const current = typeof value === 'string' ? values.get(`${name}=${value}`) : undefined;
+      return [name, current === undefined ? value : current] as const;
+    });
+    return Object.fromEntries(fields);
+  });
+}
