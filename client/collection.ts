@@ -112,7 +112,8 @@ export interface Collection<Value> {
    * @param key - The key, relative to the collection's prefix.
    * @param options - Set `ifMatch` to delete only a specific version.
    * @returns The key and the version of the deletion, or undefined if the key did not exist.
-   * @throws {@link ConflictError} if `ifMatch` is set and the key is absent or has a different version.
+   * @throws {@link ConflictError} if `ifMatch` is set and the key is absent or has a different version. Its
+   *   `applied` is `unknown` if an earlier attempt may have deleted dependent keys.
    * @throws {@link UnknownOutcomeError} if the deletion may or may not have been applied.
    * @example
    * await kv.delete('greeting');

@@ -20,9 +20,17 @@ const failures: Record<Failed['type'], string> = {
   silent: 'No answer came in time.',
 };
 
+interface FailedCall {
+  applied: Applied;
+  attempts: number;
+  url: string;
+  /** Whether the condition specifies a version, so that no attempt can succeed after it has failed. */
+  namesVersion?: boolean;
+}
+
 export function failureOf(
   outcome: Reply | Failed,
-  { applied, attempts, url }: { applied: Applied; attempts: number; url: string },
+  { applied, attempts, url, namesVersion = false }: FailedCall,
 ): KvorumError {
   const isAnswer = outcome.type === 'answer';
   const isUnsendable = outcome.type === 'unsendable';
@@ -30,12 +38,16 @@ export function failureOf(
   const { text, cause } = isAnswer
     ? { text: `${outcome.detail} (${outcome.status} ${code})`, cause: undefined }
     : { text: failures[outcome.type], cause: outcome.cause };
-  const unsure = applied === 'unknown' ? ' The write may have been applied, or may still be.' : '';
+  const isConflict = isAnswer && outcome.status === 412 && (namesVersion || applied === 'nothing');
+  const effect = isConflict
+    ? ' An earlier attempt may have deleted dependent keys.'
+    : ' The write may have been applied, or may still be.';
+  const unsure = applied === 'unknown' ? effect : '';
   const message = `${text}${unsure} Attempts: ${attempts}, the last at ${url}`;
   const facts = { code, applied, attempts, cause, requestId: isAnswer ? outcome.requestId : undefined };
+  if (isConflict) return new ConflictError(message, { ...facts, version: outcome.version });
   if (applied === 'unknown') return new UnknownOutcomeError(message, facts);
   if (!isAnswer) return new (isUnsendable ? InvalidRequestError : UnavailableError)(message, facts);
-  if (outcome.status === 412) return new ConflictError(message, { ...facts, version: outcome.version });
   return new (classOf(outcome))(message, facts);
 }
 

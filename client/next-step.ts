@@ -5,7 +5,7 @@
  * Every write has an idempotency key, so retrying is always safe. Failing needs care, because an attempt
  * without a response may still be in flight. A later response resolves that uncertainty only if it is a
  * success, which the server records under the idempotency key, or a failed condition on a specific version,
- * which can never hold again.
+ * which can never hold again. A deletion is the exception: an earlier attempt may have deleted dependent keys.
  */
 import type { Applied } from './errors.js';
 import type { Reply } from './reply.js';
@@ -34,6 +34,8 @@ export interface CallState {
   isWrite: boolean;
   /** Whether the condition specifies a version. Once it fails, it can never hold again. */
   namesVersion: boolean;
+  /** Whether the call deletes a key, and can therefore be applied in part if the key has dependent keys. */
+  isDelete: boolean;
   attempts: number;
   /** Whether an earlier attempt may have been or may still be applied. */
   uncertain: boolean;
@@ -87,7 +89,7 @@ export function nextStep(call: CallState, outcome: Outcome, facts: Facts): Next 
     if (status === 401 && facts.mayRenewToken) {
       return { type: 'repeat', pauseMs: 0, elsewhere: false, cost: 0 };
     }
-    if (status === 412 && call.namesVersion) return { type: 'fail', applied: 'nothing' };
+    if (status === 412 && call.namesVersion && !call.isDelete) return { type: 'fail', applied: 'nothing' };
   }
   return retry(call, outcome, facts) ?? { type: 'fail', applied: call.uncertain ? 'unknown' : 'nothing' };
 }

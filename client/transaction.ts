@@ -110,7 +110,8 @@ const conflictPauseMs = 20;
  * @throws {@link ConflictError} if conflicts persist until the timeout, or a write's own condition is not
  *   met.
  * @throws {@link InvalidRequestError} with the code `hash-tag-mismatch` if the keys do not share a tag.
- * @throws {@link UnknownOutcomeError} if the transaction may or may not have committed.
+ * @throws {@link UnknownOutcomeError} if the transaction may or may not have committed, or may have deleted
+ *   dependent keys without their owner.
  * @throws Any error that `work` throws, provided that its reads were consistent. Otherwise `work` runs again.
  * @example
  * await transaction(kv, async (t) => {
@@ -241,7 +242,9 @@ class Attempt<Value> implements Transaction<Value> {
       operations.push({ ...write, key: store.prefix + write.key, ...row });
     }
     const content = { if: conditions, do: operations };
-    const namesVersion = conditions.length > 0 && conditions.every((condition) => 'version' in condition);
+    // A conflict does not prove that an earlier attempt of a deletion left all dependent keys in place.
+    const hasDelete = operations.some(({ op }) => op === 'delete');
+    const namesVersion = !hasDelete && conditions.length > 0 && conditions.every((each) => 'version' in each);
     const call = { ...this.limits(), method: 'POST', target, content, namesVersion, field: 'rows' } as const;
     const keys = [...writes.keys()];
     await askToWrite<Answer>(store, keys, call, ({ version }) => keys.map(() => version));

@@ -117,7 +117,8 @@ export class Transport {
     if (isWrite) headers['Idempotency-Key'] = `${this.client}-${(this.writes += 1)}`;
     this.budget.recordRequest();
     const namesVersion = call.namesVersion === true;
-    let state: CallState = { isWrite, namesVersion, attempts: 0, uncertain: false };
+    const isDelete = call.method === 'DELETE';
+    let state: CallState = { isWrite, namesVersion, isDelete, attempts: 0, uncertain: false };
     let spent = 0;
     let mayRenewToken = typeof this.options.token === 'function';
     for (;;) {
@@ -144,7 +145,7 @@ export class Transport {
         return outcome as Reply;
       }
       if (next.type === 'fail') {
-        throw failureOf(outcome, { applied: next.applied, attempts: state.attempts, url });
+        throw failureOf(outcome, { applied: next.applied, attempts: state.attempts, url, namesVersion });
       }
       if (outcome.type === 'answer' && outcome.status === 401) {
         this.tokens.drop(token);

@@ -22,9 +22,20 @@ type Done = (outcome: WriteOutcome) => void;
  * Callback for one batch. `done`: retry immediately. `later`: wait for in-flight writes and retry next tick.
  */
 type Ended = (progress: Progress) => void;
-type Progress = 'done' | 'later' | NotApplied;
+type Progress = 'done' | 'later' | Extract<WriteOutcome, { type: 'notApplied' | 'unknown' }>;
 
-/** Time limit for a cascade. After it, the request is rejected and the caller may retry. */
+/** A request that is waiting for the deletion of dependent keys. */
+interface Cascade {
+  partition: number;
+  epoch: number;
+  operation: WriteOperation;
+  done: Done;
+  giveUpAt: number;
+  /** Whether a batch may have been applied on behalf of the request. */
+  mayHaveDeleted: boolean;
+}
+
+/** Time limit for a cascade. After it, the request fails and the caller may retry. */
 const patienceMs = 5_000;
 const nothing = new Uint8Array(0);
 const plain = { contentType: '', value: nothing, by: 0, min: null, max: null };
@@ -75,26 +86,35 @@ export class TiedKeys {
   }
 
   /** Submits a delete or transaction to the local primary, deleting dependent keys first if necessary. */
-  write(partition: number, epoch: number, operation: WriteOperation, done: Done, giveUpAt = 0): void {
+  write(partition: number, epoch: number, operation: WriteOperation, done: Done): void {
     this.attempt(partition, epoch, operation, (outcome) => {
-      const owners = ownersIn(outcome);
-      if (owners === null || outcome.type !== 'notApplied') return done(outcome);
-      const { reason, detail } = outcome;
-      const refused = { type: 'notApplied', reason, detail } as const;
-      const until = giveUpAt === 0 ? this.clock.now() + patienceMs : giveUpAt;
-      if (this.clock.now() >= until) return done(refused);
-      const again = () => this.write(partition, epoch, operation, done, until);
-      const ended: Ended = (progress) => {
-        if (progress === 'done') again();
-        else if (progress === 'later') this.waiting.push(again);
-        else done(progress);
-      };
-      const isExpiry = owners.every(({ dueAt }) => dueAt !== null);
-      this.readBatch(partition, epoch, owners, (group) => {
-        if ('type' in group) done(group);
-        else if (isExpiry) this.submit(partition, epoch, group, ended);
-        else this.submitWithRequest(partition, epoch, group, { operation, done }, ended);
-      });
+      if (ownersIn(outcome) === null) return done(outcome);
+      const giveUpAt = this.clock.now() + patienceMs;
+      this.advance({ partition, epoch, operation, done, giveUpAt, mayHaveDeleted: false }, outcome);
+    });
+  }
+
+  /** Handles an outcome of the request: deletes the next batch if dependents block it, or else reports it. */
+  private advance(cascade: Cascade, outcome: WriteOutcome): void {
+    const { partition, epoch, operation } = cascade;
+    const owners = ownersIn(outcome);
+    if (owners === null || outcome.type !== 'notApplied') return finish(cascade, outcome);
+    const { type, reason, detail } = outcome;
+    if (this.clock.now() >= cascade.giveUpAt) return finish(cascade, { type, reason, detail });
+    const again = () => this.attempt(partition, epoch, operation, (next) => this.advance(cascade, next));
+    const ended: Ended = (progress) => {
+      if (progress === 'done') again();
+      else if (progress === 'later') this.waiting.push(again);
+      else if (progress.type === 'notApplied') finish(cascade, progress);
+      // The batch's outcome is unknown, but the request itself was not applied.
+      else finish(cascade, { type: 'notApplied', reason: 'unavailable', detail: progress.reason });
+    };
+    // The dependents of an expired owner are due for deletion whether or not the request is applied.
+    const isExpiry = owners.every(({ dueAt }) => dueAt !== null);
+    this.readBatch(partition, epoch, owners, (group) => {
+      if ('type' in group) finish(cascade, group);
+      else if (isExpiry) this.submit(partition, epoch, group, ended);
+      else this.submitWithRequest(cascade, group, ended);
     });
   }
 
@@ -117,27 +137,29 @@ export class TiedKeys {
    * Submits a batch under the conditions of a request, and the request directly after it. No other write can
    * then make the request fail once its last batch is applied.
    *
-   * @param ended - Called instead of `request.done` if the request has to be repeated.
+   * @param ended - Called if the request has to be repeated. Otherwise the cascade is finished.
    */
-  private submitWithRequest(
-    partition: number,
-    epoch: number,
-    group: Group,
-    { operation, done }: { operation: WriteOperation; done: Done },
-    ended: Ended,
-  ): void {
+  private submitWithRequest(cascade: Cascade, group: Group, ended: Ended): void {
+    const { partition, epoch, operation } = cascade;
     const own = operation.type === 'transaction' ? (transactionOf(operation)?.conditions ?? []) : [];
     const conditions = [...group.conditions, ...own].slice(0, transactionItemsMax);
     let progress: Progress | null = null;
-    let isBlocked = false;
+    let outcome: WriteOutcome | null = null;
+    // A rejection can be reported only when it is known whether the batch was applied.
+    const join = () => {
+      if (progress === null || outcome === null) return;
+      if (outcome.type === 'notApplied') ended(progress);
+      else finish(cascade, outcome);
+    };
     this.submit(partition, epoch, { ...group, conditions }, (result) => {
       progress = result;
-      if (isBlocked) ended(result);
+      cascade.mayHaveDeleted ||= result === 'done' || (result !== 'later' && result.type === 'unknown');
+      join();
     });
-    this.attempt(partition, epoch, operation, (outcome) => {
-      if (outcome.type !== 'notApplied') return done(outcome);
-      isBlocked = true;
-      if (progress !== null) ended(progress);
+    this.attempt(partition, epoch, operation, (result) => {
+      if (result.type === 'applied') return finish(cascade, result);
+      outcome = result;
+      join();
     });
   }
 
@@ -181,12 +203,17 @@ export class TiedKeys {
       idempotencyKey: '',
     };
     this.local.write(partition, epoch, operation, (outcome) => {
-      if (outcome.type === 'notApplied') return done(outcome);
-      if (outcome.type !== 'unknown') return done(outcome.type === 'applied' ? 'done' : 'later');
-      // The batch's outcome is unknown, but the original request was definitely not applied.
-      done({ type: 'notApplied', reason: 'unavailable', detail: outcome.reason });
+      if (outcome.type === 'notApplied' || outcome.type === 'unknown') done(outcome);
+      else done(outcome.type === 'applied' ? 'done' : 'later');
     });
   }
+}
+
+/** Reports the outcome of a request. Once it may have deleted dependent keys, any failure is `unknown`. */
+function finish({ done, mayHaveDeleted }: Cascade, outcome: WriteOutcome): void {
+  if (!mayHaveDeleted || outcome.type === 'applied' || outcome.type === 'unknown') return done(outcome);
+  const cause = outcome.type === 'notApplied' ? outcome.detail : 'a concurrent write made the request fail';
+  done({ type: 'unknown', reason: `dependent keys may have been deleted without their owner (${cause})` });
 }
 
 function hasTies(operation: WriteOperation): boolean {

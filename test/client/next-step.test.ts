@@ -4,7 +4,13 @@ import { afterAttempt, nextStep } from '../../client/next-step.js';
 import type { CallState, Facts, Outcome } from '../../client/next-step.js';
 import { RetryBudget } from '../../client/retry-budget.js';
 
-const write: CallState = { isWrite: true, namesVersion: false, attempts: 0, uncertain: false };
+const write: CallState = {
+  isWrite: true,
+  namesVersion: false,
+  isDelete: false,
+  attempts: 0,
+  uncertain: false,
+};
 const read: CallState = { ...write, isWrite: false };
 const facts: Facts = { remainingMs: 10_000, credit: 10, chance: 0.5, mayRenewToken: false };
 

@@ -1,5 +1,5 @@
 /** Tests cascading deletion of dependent keys, on a primary with scripted disk, table and followers. */
-import { expect, it } from '@jest/globals';
+import { describe, expect, it } from '@jest/globals';
 import type { WriteOperation, WriteOutcome } from '../../../core/protocol/operation.js';
 import { decodeResult, encodeTransaction } from '../../../core/protocol/transaction.js';
 import type { Transaction, TransactionOperation } from '../../../core/protocol/transaction.js';
@@ -13,6 +13,7 @@ const session = bytes('{s}');
 class Primary {
   readonly a: ScriptedWorker;
   private keeper: ExpiryKeeper;
+  private skippedMs = 0;
 
   /** @param applyDelayMs - How long the table still shows a key after its deletion is committed. */
   constructor(applyDelayMs = 1) {
@@ -22,7 +23,8 @@ class Primary {
   }
 
   private newKeeper(): ExpiryKeeper {
-    const keeper = new ExpiryKeeper('a', { now: () => this.a.now, wall: () => 0 }, this.a.worker);
+    const clock = { now: () => this.a.now + this.skippedMs, wall: () => 0 };
+    const keeper = new ExpiryKeeper('a', clock, this.a.worker);
     keeper.ringChanged();
     return keeper;
   }
@@ -30,6 +32,11 @@ class Primary {
   /** Replaces the expiry sweeper with one that has no cached state, as after a failover. */
   forget(): void {
     this.keeper = this.newKeeper();
+  }
+
+  /** Advances the clock of the expiry sweeper only, so that the primary keeps its lease. */
+  skip(ms: number): void {
+    this.skippedMs += ms;
   }
 
   /** Advances time by 50 ms and has a follower acknowledge all entries. */
@@ -230,3 +237,59 @@ it.each([0, 1, 2, 3])(
     expect([outcomes.length, primary.has('{s}'), primary.has('{s}a')]).toEqual([1, isRejected, isRejected]);
   },
 );
+
+describe('an interrupted deletion of an owner', () => {
+  const deletion = { ...put('{s}'), type: 'delete', value: new Uint8Array(0) } as const;
+  const names = Array.from({ length: 450 }, (_, at) => `{s}${at}`);
+
+  /** Starts a conditional deletion, and returns when its first batch is in the log but not committed. */
+  function beginDeletion(): { primary: Primary; outcomes: WriteOutcome[] } {
+    const primary = new Primary();
+    const created = primary.write(put('{s}'));
+    if (created.type !== 'applied') throw new Error('the owner was not created');
+    primary.tie(...names);
+    const { log } = primary.a.replica;
+    const { lastSeq } = log;
+    const versions = [created.version];
+    const outcomes = primary.begin({ ...deletion, precondition: { type: 'ifMatch', versions } });
+    for (let steps = 0; log.lastSeq === lastSeq && steps < 20; steps += 1) primary.step();
+    expect([log.lastSeq, outcomes]).toEqual([lastSeq + 1, []]);
+    return { primary, outcomes };
+  }
+
+  it.each<[string, (primary: Primary) => unknown]>([
+    ['a write breaks its condition', (primary) => primary.write(put('{s}'))],
+    ['it reaches its time limit', (primary) => primary.skip(5_000)],
+  ])('has an unknown outcome if %s', (_, interrupt) => {
+    const { primary, outcomes } = beginDeletion();
+    interrupt(primary);
+    for (let steps = 0; steps < 20; steps += 1) primary.step();
+    expect([primary.has('{s}'), primary.has('{s}0')]).toEqual([true, false]);
+    expect(outcomes).toMatchObject([{ type: 'unknown' }]);
+    expect(primary.write({ ...deletion }).type).toBe('applied');
+    expect(names.filter((name) => primary.has(name))).toEqual([]);
+  });
+
+  it('has an unknown outcome if the primary changes', () => {
+    const { primary, outcomes } = beginDeletion();
+    primary.a.fence(3);
+    primary.a.publish({ epoch: 3, primary: { id: 'b', storeId: 'store-b', bootCount: 1 } });
+    primary.a.pass(11_000);
+    primary.a.settle();
+    expect(outcomes).toMatchObject([{ type: 'unknown' }]);
+  });
+
+  it('has an unknown outcome if another operation of its transaction fails after the last batch', () => {
+    const primary = new Primary();
+    primary.open(60_000);
+    primary.tie('{s}a');
+    const increment = { ...plain, type: 'increment', key: bytes('{s}n'), by: 1 } as const;
+    const operations = [{ ...plain, type: 'delete', key: session } as const, increment];
+    const value = encodeTransaction({ conditions: [], operations, reads: [] });
+    const outcomes = primary.begin({ ...put('{s}'), type: 'transaction', value });
+    primary.write({ ...put('{s}n'), value: bytes('not a number') });
+    for (let steps = 0; steps < 20; steps += 1) primary.step();
+    expect([primary.has('{s}'), primary.has('{s}a')]).toEqual([true, false]);
+    expect(outcomes).toMatchObject([{ type: 'unknown' }]);
+  });
+});
