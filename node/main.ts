@@ -25,7 +25,7 @@ import { StoreLostData, ForeignStore, StoreLocked } from './storage/storage-erro
 import { takeBackIfAsked } from './storage/take-back.js';
 import { SharedInbox } from './peers/peer-inbox.js';
 import { RestoredStore } from './backup/restore/staging-directory.js';
-import type { StoreRestorer } from './backup/restore/local-store-restorer.js';
+import type { StoreRestorer } from './backup/restore/store-restorer.js';
 import { TracedReplicas } from './traces/traced-replicas.js';
 import { TracedStore } from './traces/traced-store.js';
 import { exposeStore } from './metrics/expose-store.js';

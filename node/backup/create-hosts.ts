@@ -6,7 +6,7 @@ import type { WorkerConfiguration } from '../config.js';
 import type { Archives, Clock, Store } from '../ports.js';
 import type { Store as LocalStore } from '../storage/open-store.js';
 import { KeyRestoreHost } from './restore/key-restore-host.js';
-import { StoreRestorer } from './restore/local-store-restorer.js';
+import { StoreRestorer } from './restore/store-restorer.js';
 import { ArchiveHost } from './snapshot/backup-host.js';
 import type { ArchivedReplicas } from './snapshot/backup-session.js';
 import { LogHost } from './log/log-archive-host.js';

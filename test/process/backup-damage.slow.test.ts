@@ -19,7 +19,7 @@ import { FolderTarget } from '../../backup/targets/directory-target.js';
 import type { WantedInstant } from '../../backup/read/point-in-time.js';
 import type { VerifyOptions } from '../../backup/verify/verify-target.js';
 import type { Clock } from '../../node/ports.js';
-import { StoreRestorer } from '../../node/backup/restore/local-store-restorer.js';
+import { StoreRestorer } from '../../node/backup/restore/store-restorer.js';
 import { decrypted, encryptTo } from '../../platform/age.js';
 import { identityVariable } from '../../platform/configuration/backup-identity-setting.js';
 import { historyOf, messageOf, restore, restorePrefix, suggestion, verify, work } from './archive-readers.js';

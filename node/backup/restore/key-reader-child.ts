@@ -14,7 +14,8 @@ export function createHandler(send: (message: FromKeyReader) => void) {
         const workFolder = privateFolder(message.task.workFolder, 'kvorum-keys-');
         const source = await KeySource.open({ ...message.task, workFolder }, () => Date.now());
         parts = source.parts();
-        send({ type: 'found', found: source.found }); return;
+        send({ type: 'found', found: source.found });
+        return;
       }
       const next = await parts?.next();
       send(next === undefined || next.done === true ? { type: 'over' } : { type: 'part', part: next.value });
