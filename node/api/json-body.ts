@@ -1,13 +1,11 @@
-/** Strict parsing of JSON request bodies. All functions throw `malformed-body`. */
+/** Decodes JSON request bodies. */
 import { Buffer, isUtf8 } from 'node:buffer';
 import { malformedBody } from '../service/row-form.js';
-
-export type Fields = Readonly<Record<string, unknown>>;
 
 /** Request bodies are nested less deeply. */
 const depthMax = 4;
 
-/** Parses a JSON body. Invalid UTF-8 is rejected, because replacement characters would merge distinct keys. */
+/** Parses a JSON body, or throws `malformed-body`. Invalid UTF-8 is rejected, because replacement characters would merge distinct keys. */
 export function parseJson(body: Uint8Array): unknown {
   const bytes = Buffer.from(body.buffer, body.byteOffset, body.length);
   if (!isUtf8(bytes))
@@ -41,33 +39,4 @@ function invalidFieldOf(bytes: Buffer): string {
   } catch {
     return 'the body';
   }
-}
-
-/** Returns a value that must be a JSON object. */
-export function objectIn(value: unknown, where: string): Fields {
-  if (typeof value === 'object' && value !== null && !Array.isArray(value)) return value as Fields;
-  throw malformedBody(where, 'it must be a JSON object');
-}
-
-/** Rejects the first field that is not in `known`. */
-export function checkFields(row: Fields, known: readonly string[], where: string): void {
-  const unknown = Object.keys(row).find((name) => !known.includes(name));
-  if (unknown !== undefined)
-    throw malformedBody(
-      where,
-      `unknown field ${JSON.stringify(unknown.slice(0, 80))}; known are ${known.join(', ')}`,
-    );
-}
-
-/** Returns the `op` field of a row, after checking it and the names of the other fields. */
-export function opIn<Op extends string>(
-  row: Fields,
-  fieldsByOp: Record<Op, readonly string[]>,
-  where: string,
-): Op {
-  const { op } = row;
-  if (typeof op !== 'string' || !Object.hasOwn(fieldsByOp, op))
-    throw malformedBody(where, `op must be one of ${Object.keys(fieldsByOp).join(', ')}`);
-  checkFields(row, ['op', ...fieldsByOp[op as Op]], where);
-  return op as Op;
 }

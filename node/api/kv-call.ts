@@ -115,7 +115,7 @@ function parseExpiry(ttl: string | undefined, owner: string | undefined): Expiry
   if (ttl !== undefined && owner !== undefined) throw malformed('ttl and owner exclude each other');
   if (owner !== undefined) return { type: 'owner', owner: checkedKey(Buffer.from(owner), keyBytesMost) };
   if (ttl === undefined) return null;
-  return ttl === 'keep' ? { type: 'keep' } : { type: 'ttl', ttlMs: ttlMsOf(decimalIn(ttl), 'ttl', null) };
+  return ttl === 'keep' ? { type: 'keep' } : { type: 'ttl', ttlMs: ttlMsOf(decimalIn(ttl), 'ttl') };
 }
 
 /** Checks the header fields that describe a value, and returns its content type, or '' if it has none. */
@@ -161,7 +161,7 @@ function parseIncrement(head: RequestHead, key: Uint8Array, parameters: Paramete
     min: integerIn(parameters, 'min'),
     max: integerIn(parameters, 'max'),
     condition: writePrecondition(head.ifMatch, head.ifNoneMatch),
-    ttlMs: ttl === undefined ? null : ttlMsOf(decimalIn(ttl), 'ttl', null),
+    ttlMs: ttl === undefined ? null : ttlMsOf(decimalIn(ttl), 'ttl'),
     idempotencyKey: checkIdempotencyKey(head.idempotencyKey),
   };
 }
@@ -173,7 +173,7 @@ function parseRenew(head: RequestHead, key: Uint8Array, seconds: string): RenewC
       'A renewal needs If-Match with the version, or * for any.',
     );
   const condition = writePrecondition(head.ifMatch, head.ifNoneMatch);
-  const ttlMs = ttlMsOf(decimalIn(seconds), 'renew', null);
+  const ttlMs = ttlMsOf(decimalIn(seconds), 'renew');
   checkTransactionalCondition(condition, null);
   const version = condition.versions?.[0] ?? null;
   return { type: 'renew', key, version, ttlMs, idempotencyKey: checkIdempotencyKey(head.idempotencyKey) };
@@ -186,7 +186,7 @@ function parseAppend(head: RequestHead, key: Uint8Array, parameters: Parameters)
   return {
     type: 'append',
     key,
-    delayMs: delayMsOf(decimalIn(parameters.get('delay') ?? '0'), delaySecondsMax, 'delay', null),
+    delayMs: delayMsOf(decimalIn(parameters.get('delay') ?? '0'), delaySecondsMax, 'delay'),
     value: noValue,
     contentType: contentTypeOf(head),
     idempotencyKey: checkIdempotencyKey(head.idempotencyKey),
@@ -198,7 +198,7 @@ function parseRelease(head: RequestHead, key: Uint8Array, parameters: Parameters
   const minAttempt = integerIn(parameters, 'minAttempt') ?? undefined;
   const isNamed = mode === 'backoff' || mode === 'cancel';
   const field = 'release, unless it is backoff or cancel,';
-  const retry = isNamed ? mode : delayMsOf(mode === '' ? 0 : decimalIn(mode), claimSecondsMax, field, null);
+  const retry = isNamed ? mode : delayMsOf(mode === '' ? 0 : decimalIn(mode), claimSecondsMax, field);
   const { type, versions } = writePrecondition(head.ifMatch, head.ifNoneMatch);
   const [version] = versions ?? [];
   if (type !== 'ifMatch' || version === undefined || versions?.length !== 1)

@@ -1,5 +1,4 @@
 /** The request parameters and JSON fields of release 0.2.0 that have been renamed. They are still accepted. */
-import { malformedBody } from './row-form.js';
 
 interface RenamedParameter {
   name: string;
@@ -29,22 +28,17 @@ export const legacyParameters: ReadonlyMap<string, RenamedParameter> = new Map([
 const legacyFields = Object.entries({ with: 'owner', base64: 'valueBase64', type: 'contentType' });
 
 /**
- * Returns a row with the current names of its fields and of its operation.
- *
- * @param where - The position of the row in its request, such as `operation 3`.
- * @throws KvorumError `malformed-body` if the row has both names of a field.
+ * Returns an unvalidated row with the current names of its fields and of its operation. If the row has both
+ * names of a field, the former one remains, so that validation rejects it.
  */
-export function withCurrentNames(
-  row: Readonly<Record<string, unknown>>,
-  where: string,
-): Readonly<Record<string, unknown>> {
-  let result = row.op === 'append' ? { ...row, op: 'enqueue' } : row;
+export function withCurrentNames(input: unknown): unknown {
+  if (typeof input !== 'object' || input === null) return input;
+  let row = input as Record<string, unknown>;
+  if (row.op === 'append') row = { ...row, op: 'enqueue' };
   for (const [former, current] of legacyFields) {
-    if (!(former in row)) continue;
-    if (current in row)
-      throw malformedBody(where, `${former} is the former name of ${current}; send only ${current}`);
-    const { [former]: value, ...others } = result;
-    result = { ...others, [current]: value };
+    if (!(former in row) || current in row) continue;
+    const { [former]: value, ...others } = row;
+    row = { ...others, [current]: value };
   }
-  return result;
+  return row;
 }

@@ -1,7 +1,7 @@
 /** Validates the fields that queue commands have in common. */
 import { queueBytesMax } from '../../core/protocol/queue.js';
 import { hasTag } from '../../core/ring/hash.js';
-import { invalid, ttlMsOf } from './write.js';
+import { invalid, secondsToMs } from './write.js';
 
 /**
  * Throws `KvorumError` unless a name is valid for a queue. It needs a tag, which keeps all jobs in one partition.
@@ -22,8 +22,7 @@ export function checkQueue(queue: Uint8Array, field: 'key' | 'prefix', where: st
 }
 
 /** Converts a delay of 0 to `maxSeconds` to milliseconds, rounding up. Throws `KvorumError` for other values. */
-export function delayMsOf(seconds: unknown, maxSeconds: number, field: string, where: string | null): number {
-  if (typeof seconds === 'number' && seconds >= 0 && seconds <= maxSeconds)
-    return seconds === 0 ? 0 : ttlMsOf(seconds, field, where);
-  throw invalid('malformed-query', where, `${field} must be a number of seconds from 0 to ${maxSeconds}`);
+export function delayMsOf(seconds: number, maxSeconds: number, parameter: string): number {
+  if (seconds >= 0 && seconds <= maxSeconds) return secondsToMs(seconds);
+  throw invalid('malformed-query', null, `${parameter} must be a number of seconds from 0 to ${maxSeconds}`);
 }

@@ -1,6 +1,9 @@
 /** The text form of versions, and matching a version against a condition. */
 import type { Version } from '../../core/protocol/operation.js';
 
+/** Matches a version in a request. It has no anchors. */
+export const versionPattern = '[1-9][0-9]{0,15}-[1-9][0-9]{0,15}';
+
 /** Returns a version as `epoch-seq`. */
 export function formatVersion(version: Version): string {
   return `${version.epoch}-${version.seq}`;

@@ -1,63 +1,196 @@
-/** Parses the JSON form of writes, which batches and transactions share. */
+/**
+ * The JSON form of writes, which batches, transactions and imports share. The schemas validate requests and
+ * generate the OpenAPI specification. Limits in bytes depend on the configuration, so the conversions check them.
+ */
+/// <reference lib="es2024.string" />
+import { Buffer } from 'node:buffer';
+import * as z from 'zod';
+import { KvorumError } from '../../core/errors.js';
 import { keyBytesMost } from '../../core/limits.js';
 import type { Limits } from '../../core/limits.js';
-import { keyIn, malformedBody, typeIn, valueIn } from './row-form.js';
-import { parseVersion } from './versions.js';
-import { checkPut, ifAbsent, ttlMsOf, unconditional } from './write.js';
+import { strictRow } from './json-validation.js';
+import { malformedBody } from './row-form.js';
+import { parseVersion, versionPattern } from './versions.js';
+import { checkPut, ifAbsent, secondsToMs, ttlSecondsMax, unconditional } from './write.js';
 import type { Condition, Delete, Expiry, Put } from './write.js';
 
-type Fields = Readonly<Record<string, unknown>>;
+/** Matches a key that has a `{tag}`. */
+export const tagPattern = '^[^{\\x00]*[{][^}\\x00]+[}][^\\x00]*$';
 
-export const conditionFields = ['ifMatch', 'ifNoneMatch', 'ifAbsent'];
-export const putFields = ['key', 'value', 'valueBase64', 'contentType', 'ttl', 'owner', ...conditionFields];
-export const deleteFields = ['key', 'ifMatch', 'ifNoneMatch'];
+const base64Characters = /^[A-Za-z0-9+/]*={0,2}$/;
+const mediaType = /^([!#$%&'*+.^_`|~A-Za-z0-9-]+[/][!#$%&'*+.^_`|~A-Za-z0-9-]+ *(;[ -~]*)?)?$/;
+const mediaTypeMessage = 'must be a media type of at most 255 ASCII characters';
+const ttlMessage = `must be a number of seconds above 0, up to ${ttlSecondsMax}`;
+const versionMessage = 'must be a version such as 486597520-17';
+
+/** An unpaired surrogate has no UTF-8 encoding, and would be stored as another character. */
+const text = z
+  .string({
+    error: ({ input }) =>
+      input === undefined ? undefined : 'must be a string; numbers and objects need quotes',
+  })
+  .refine((input) => input.isWellFormed(), 'must not contain an unpaired surrogate');
+
+export const keyField = text
+  .min(1, 'must not be empty')
+  .regex(new RegExp('^[^\\x00]*$'), 'must not contain a zero byte')
+  .meta({ maxLength: keyBytesMost });
+
+export const ttlField = z.number(ttlMessage).positive(ttlMessage).max(ttlSecondsMax, ttlMessage);
+
+function toVersion(input: string, context: z.RefinementCtx) {
+  const version = parseVersion(input);
+  if (version === null) context.addIssue(versionMessage);
+  return version ?? z.NEVER;
+}
+
+export const versionField = z
+  .string(versionMessage)
+  .meta({ pattern: `^${versionPattern}$` })
+  .transform(toVersion);
+
+/** Parses to the `versions` of a {@link Condition}. */
+const versionOrAny = z
+  .string(`${versionMessage}, or *`)
+  .meta({ pattern: `^([*]|${versionPattern})$` })
+  .transform((input, context) => (input === '*' ? null : [toVersion(input, context)]));
+
+export const ifMatchField = versionOrAny.describe(
+  'Requires the key to have this version, or with `*` to exist.',
+);
+
+export const valueShape = {
+  value: text.describe('The value, if it is text.').optional(),
+  valueBase64: z
+    .string()
+    // The published pattern would overflow the stack of the regular expression engine on a large value.
+    .refine(
+      (input) => input.length % 4 === 0 && base64Characters.test(input),
+      'must be padded base64 (RFC 4648 section 4)',
+    )
+    .meta({
+      description: 'The value, if it is binary.',
+      pattern: '^([A-Za-z0-9+/]{4})*([A-Za-z0-9+/]{2}==|[A-Za-z0-9+/]{3}=)?$',
+    })
+    .optional(),
+  contentType: z
+    .string()
+    .max(255, mediaTypeMessage)
+    .regex(mediaType, mediaTypeMessage)
+    .describe('The content type of the value.')
+    .optional(),
+};
+export const valueNames = ['value', 'valueBase64'] as const;
+
+const deleteShape = {
+  key: keyField,
+  ifMatch: ifMatchField.optional(),
+  ifNoneMatch: versionOrAny
+    .describe('Requires the key not to have this version, or with `*` to be absent.')
+    .optional(),
+};
+
+export const conditionalShape = {
+  ...deleteShape,
+  ifAbsent: z.boolean().describe('Requires the key to be absent.').optional(),
+};
+export const conditionNames = ['ifMatch', 'ifNoneMatch', 'ifAbsent'] as const;
+
+const putShape = {
+  ...conditionalShape,
+  ...valueShape,
+  ttl: z
+    .union([ttlField, z.literal('keep')], `${ttlMessage}, or "keep"`)
+    .describe(
+      'The TTL in seconds. A put also accepts "keep", which preserves the expiry of an existing key. ' +
+        'An increment sets the TTL only if it creates the key.',
+    )
+    .optional(),
+  owner: keyField.describe('Another key with the same {tag}. This key expires together with it.').optional(),
+};
+
+/** The rules of {@link checkPut} that JSON Schema can express. */
+const putRules = [
+  {
+    if: { required: ['owner'] },
+    then: { properties: { key: { pattern: tagPattern }, owner: { pattern: tagPattern } } },
+  },
+  {
+    if: { required: ['ttl'], properties: { ttl: { enum: ['keep'] } } },
+    then: { properties: { ifAbsent: { enum: [false] }, ifNoneMatch: { not: { enum: ['*'] } } } },
+  },
+];
+
+/** Returns the schema of a put with additional fields. */
+export function putSchema<Shape extends z.ZodRawShape>(shape: Shape) {
+  const atMostOne = [conditionNames, ['ttl', 'owner']] as const;
+  return strictRow({ ...shape, ...putShape }, { exactlyOne: valueNames, atMostOne, documented: putRules });
+}
+
+/** Returns the schema of a delete with additional fields. */
+export function deleteSchema<Shape extends z.ZodRawShape>(shape: Shape) {
+  return strictRow({ ...shape, ...deleteShape }, { atMostOne: [['ifMatch', 'ifNoneMatch']] });
+}
+
+type Parsed<Shape extends z.ZodRawShape> = z.output<z.ZodObject<Shape>>;
 
 /**
- * Parses and validates a put.
+ * Converts a validated row to a put.
  *
  * @param where - The position of the row in its request, such as `operation 3`.
  * @throws KvorumError `malformed-body` or `value-too-large`.
  */
-export function parsePut(row: Fields, where: string, limits: Limits): Put {
+export function toPut(row: Parsed<typeof putShape>, where: string, limits: Limits): Put {
   const put: Put = {
     type: 'put',
-    key: keyIn(row, where, limits.maxKeyBytes),
-    value: valueIn(row, where, limits),
-    contentType: typeIn(row, where),
-    condition: parseCondition(row, where),
-    expiry: parseExpiry(row, where),
+    key: toKey(row.key, where, limits.maxKeyBytes),
+    value: toValue(row, where, limits),
+    contentType: row.contentType ?? '',
+    condition: toCondition(row),
+    expiry: toExpiry(row, where),
   };
   checkPut(put, where);
   return put;
 }
 
-/** Parses a delete. Its key may exceed the configured limit, because stored keys can. */
-export function parseDelete(row: Fields, where: string): Delete {
-  return { type: 'delete', key: keyIn(row, where, keyBytesMost), condition: parseCondition(row, where) };
+/** Converts a validated row to a delete. Its key may exceed the configured limit, because stored keys can. */
+export function toDelete(row: Parsed<typeof deleteShape>, where: string): Delete {
+  return { type: 'delete', key: toKey(row.key, where), condition: toCondition(row) };
 }
 
-function parseExpiry({ ttl, owner }: Fields, where: string): Expiry | null {
-  if (ttl !== undefined && owner !== undefined)
-    throw malformedBody(where, 'ttl and owner exclude each other');
-  if (owner !== undefined)
-    return { type: 'owner', owner: keyIn({ key: owner }, `${where}, owner`, keyBytesMost) };
+/** Returns the bytes of a key. Throws `malformed-body` if there are more than `maxBytes`. */
+export function toKey(key: string, where: string, maxBytes = keyBytesMost): Buffer {
+  const bytes = Buffer.from(key);
+  if (bytes.length <= maxBytes) return bytes;
+  throw malformedBody(
+    where,
+    `the key is ${bytes.length} bytes long, ${maxBytes} are allowed (--max-key-bytes)`,
+  );
+}
+
+/** Returns the bytes of a row's value. Throws `value-too-large`. */
+export function toValue(
+  { value, valueBase64 = '' }: Parsed<typeof valueShape>,
+  where: string,
+  limits: Limits,
+): Buffer {
+  const bytes = value === undefined ? Buffer.from(valueBase64, 'base64') : Buffer.from(value);
+  if (bytes.length <= limits.maxValueBytes) return bytes;
+  throw new KvorumError(
+    'value-too-large',
+    `Nothing was applied: ${where}: the value is ${bytes.length} bytes long, ${limits.maxValueBytes} are allowed (--max-value-bytes).`,
+  );
+}
+
+/** Returns the condition of a validated row. */
+export function toCondition(row: Parsed<typeof conditionalShape>): Condition {
+  if (row.ifMatch !== undefined) return { type: 'ifMatch', versions: row.ifMatch };
+  if (row.ifNoneMatch !== undefined) return { type: 'ifNoneMatch', versions: row.ifNoneMatch };
+  return row.ifAbsent === true ? ifAbsent : unconditional;
+}
+
+function toExpiry({ ttl, owner }: Parsed<typeof putShape>, where: string): Expiry | null {
+  if (owner !== undefined) return { type: 'owner', owner: toKey(owner, `${where}, owner`) };
   if (ttl === undefined) return null;
-  return ttl === 'keep' ? { type: 'keep' } : { type: 'ttl', ttlMs: ttlMsOf(ttl, 'ttl', where) };
-}
-
-/** Parses the fields `ifMatch`, `ifNoneMatch` and `ifAbsent`, of which a row may have one. */
-export function parseCondition(row: Fields, where: string): Condition {
-  const [field, other] = conditionFields.filter((name) => row[name] !== undefined);
-  if (other !== undefined)
-    throw malformedBody(where, `the conditions ${field} and ${other} exclude each other`);
-  if (field === undefined) return unconditional;
-  const text = row[field];
-  if (field !== 'ifMatch' && field !== 'ifNoneMatch') {
-    if (typeof text !== 'boolean') throw malformedBody(where, 'ifAbsent must be true or false');
-    return text ? ifAbsent : unconditional;
-  }
-  if (text === '*') return { type: field, versions: null };
-  const version = typeof text === 'string' ? parseVersion(text) : null;
-  if (version !== null) return { type: field, versions: [version] };
-  throw malformedBody(where, `${field} must be a version such as 486597520-17, or *`);
+  return ttl === 'keep' ? { type: 'keep' } : { type: 'ttl', ttlMs: secondsToMs(ttl) };
 }

@@ -64,18 +64,25 @@ export function invalid(code: ErrorCode, where: string | null, problem: string):
     : malformedBody(where, problem);
 }
 
-/**
- * Converts a TTL in seconds to milliseconds. Fractions are rounded up, so that no key expires early.
- *
- * @param field - The name of the parameter or field, for the error message.
- * @throws {@link KvorumError} unless `seconds` is a number above 0 and at most {@link ttlSecondsMax}.
- */
-export function ttlMsOf(seconds: unknown, field: string, where: string | null): number {
+/** Converts a TTL or a delay to milliseconds. Fractions are rounded up, so that nothing expires early. */
+export function secondsToMs(seconds: number): number {
   // `toFixed` removes floating-point noise: 1.1 * 1000 is slightly above 1100.
-  if (typeof seconds === 'number' && seconds > 0 && seconds <= ttlSecondsMax)
-    return Math.max(1, Math.ceil(Number((seconds * 1_000).toFixed(4))));
-  const problem = `${field} must be a number of seconds above 0, up to ${ttlSecondsMax}`;
-  throw invalid('malformed-query', where, problem);
+  return seconds === 0 ? 0 : Math.max(1, Math.ceil(Number((seconds * 1_000).toFixed(4))));
+}
+
+/**
+ * Converts the TTL in a query parameter to milliseconds.
+ *
+ * @param parameter - The name of the parameter, for the error message.
+ * @throws {@link KvorumError} unless `seconds` is above 0 and at most {@link ttlSecondsMax}.
+ */
+export function ttlMsOf(seconds: number, parameter: string): number {
+  if (seconds > 0 && seconds <= ttlSecondsMax) return secondsToMs(seconds);
+  throw invalid(
+    'malformed-query',
+    null,
+    `${parameter} must be a number of seconds above 0, up to ${ttlSecondsMax}`,
+  );
 }
 
 /** Throws {@link KvorumError} if a key is too long to have a TTL. */

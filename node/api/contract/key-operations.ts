@@ -1,6 +1,7 @@
 /** `/v1/kv` and `/v1/kv/{key}` in the OpenAPI specification. */
 import { delaySecondsMax } from '../../../core/protocol/queue.js';
 import { maxAttemptsLimit } from '../../../core/protocol/retry-policy.js';
+import { tagPattern } from '../../service/write-fields.js';
 import {
   expiresIn,
   idempotencyKey,
@@ -18,7 +19,7 @@ import {
   waited,
   writing,
 } from './parts.js';
-import { keySchema, safeInteger, tagPattern, ttlSeconds } from './schema-parts.js';
+import { keySchema, safeInteger, ttlSeconds } from './schema-parts.js';
 
 function valueResponses(content: object | null): Record<string, object> {
   const times = { 'Kvorum-Stale-Ms': stale, 'Kvorum-Waited-Seconds': waited, 'Kvorum-Expires-In': expiresIn };

@@ -1,7 +1,8 @@
 /** Parameters, headers and error responses shared by operations in the OpenAPI specification. */
 import { errorKinds } from '../../../core/errors.js';
 import type { ErrorCode } from '../../../core/errors.js';
-import { keySchema, versionPattern } from './schema-parts.js';
+import { versionPattern } from '../../service/versions.js';
+import { keySchema } from './schema-parts.js';
 
 const problemContent = { 'application/problem+json': { schema: { $ref: '#/components/schemas/Problem' } } };
 const etagPattern = '^"[1-9][0-9]*-[1-9][0-9]*"$';

@@ -1,6 +1,7 @@
 /** `/v1/claim` and `/v1/redrive` in the OpenAPI specification. */
 import { claimSecondsMax, queueBytesMax } from '../../../core/protocol/queue.js';
 import { defaultRetryPolicy, maxAttemptsLimit } from '../../../core/protocol/retry-policy.js';
+import { tagPattern } from '../../service/write-fields.js';
 import {
   idempotencyKey,
   problems,
@@ -11,7 +12,7 @@ import {
   waited,
   writing,
 } from './parts.js';
-import { keySchema, tagPattern } from './schema-parts.js';
+import { keySchema } from './schema-parts.js';
 
 const json = (schema: string) => ({
   'application/json': { schema: { $ref: `#/components/schemas/${schema}` } },

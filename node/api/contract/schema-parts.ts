@@ -14,10 +14,6 @@ export const safeInteger = {
   maximum: Number.MAX_SAFE_INTEGER,
 } as const;
 export const ttlSeconds = { type: 'number', exclusiveMinimum: 0, maximum: ttlSecondsMax } as const;
-/** Matches a version in a request. It has no anchors. */
-export const versionPattern = '[1-9][0-9]{0,15}-[1-9][0-9]{0,15}';
-/** Matches a key that has a `{tag}`. */
-export const tagPattern = '^[^{\\x00]*[{][^}\\x00]+[}][^\\x00]*$';
 /** A prefix or a bound of a range. The limit is in bytes, so the server can reject a shorter non-ASCII text. */
 export const prefixSchema = { ...text, maxLength: keyBytesMost, pattern: '^[^\\x00]*$' } as const;
 export const keySchema = { ...prefixSchema, minLength: 1 } as const;

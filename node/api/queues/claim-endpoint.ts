@@ -50,7 +50,7 @@ export class ClaimEndpoint implements Endpoint<ClaimCommand> {
     return {
       type: 'claim',
       queue,
-      ttlMs: ttlMsOf(ttl, 'ttl', null),
+      ttlMs: ttlMsOf(ttl, 'ttl'),
       waitMs: wait === undefined ? 0 : waitIn(wait),
       policy: parsePolicy(parameters),
       idempotencyKey: checkIdempotencyKey(head.idempotencyKey),
@@ -73,7 +73,7 @@ export class ClaimEndpoint implements Endpoint<ClaimCommand> {
 function parsePolicy(parameters: ReadonlyMap<string, string>): RetryPolicy {
   const delayMs = (name: string) => {
     const text = parameters.get(name);
-    return text === undefined ? undefined : delayMsOf(decimalIn(text), claimSecondsMax, name, null);
+    return text === undefined ? undefined : delayMsOf(decimalIn(text), claimSecondsMax, name);
   };
   const attempts = parameters.get('maxAttempts') ?? String(defaultRetryPolicy.maxAttempts);
   if (!/^\d+$/.test(attempts) || Number(attempts) > maxAttemptsLimit)

@@ -1,34 +1,68 @@
 /** Parses the body of a transaction request. */
-import { keyBytesMost } from '../../../core/limits.js';
+import * as z from 'zod';
 import type { Limits } from '../../../core/limits.js';
-import { delaySecondsMax } from '../../../core/protocol/queue.js';
+import { delaySecondsMax, queueBytesMax } from '../../../core/protocol/queue.js';
 import { transactionItemsMax } from '../../../core/protocol/transaction.js';
+import { boundedArray, operationUnion, strictRow, validate } from '../../service/json-validation.js';
 import { withCurrentNames } from '../../service/legacy-names.js';
-import type { Append } from '../../service/operations/append.js';
-import type { Increment } from '../../service/operations/increment.js';
 import type { TransactionCommand, TransactionWrite } from '../../service/operations/transaction.js';
-import { delayMsOf } from '../../service/queue-fields.js';
-import { keyIn, malformedBody, typeIn, valueIn } from '../../service/row-form.js';
-import { parseVersion } from '../../service/versions.js';
-import {
-  conditionFields,
-  deleteFields,
-  parseCondition,
-  parseDelete,
-  parsePut,
-  putFields,
-} from '../../service/write-fields.js';
-import { ttlMsOf } from '../../service/write.js';
-import { checkFields, objectIn, opIn, parseJson } from '../json-body.js';
-import type { Fields } from '../json-body.js';
+import * as fields from '../../service/write-fields.js';
+import { secondsToMs } from '../../service/write.js';
+import { parseJson } from '../json-body.js';
 
-/** The fields of each operation in `do`. */
-export const transactionFields = {
-  put: putFields,
-  delete: deleteFields,
-  increment: ['key', 'by', 'min', 'max', 'ttl', ...conditionFields],
-  enqueue: ['key', 'value', 'valueBase64', 'contentType', 'delay'],
-};
+const onlyTrue = z.literal(true, 'must be true').optional();
+const condition = strictRow(
+  { key: fields.keyField, version: fields.versionField.optional(), absent: onlyTrue, exists: onlyTrue },
+  { exactlyOne: ['version', 'absent', 'exists'] },
+).describe('Has exactly one of `version`, `absent` and `exists`.');
+
+const integer = z.int('must be an integer of at most 2^53 - 1').meta({ format: 'int64' });
+const increment = strictRow(
+  {
+    op: z.literal('increment'),
+    ...fields.conditionalShape,
+    by: integer,
+    min: integer.nullish(),
+    max: integer.nullish(),
+    ttl: fields.ttlField.optional(),
+  },
+  { atMostOne: [fields.conditionNames] },
+);
+
+const delayMessage = `must be a number of seconds from 0 to ${delaySecondsMax}`;
+const delay = z.number(delayMessage).min(0, delayMessage).max(delaySecondsMax, delayMessage);
+const enqueue = strictRow(
+  {
+    op: z.literal('enqueue'),
+    key: fields.keyField,
+    ...fields.valueShape,
+    delay: delay.describe('Seconds before an enqueued job can be claimed.').optional(),
+  },
+  {
+    exactlyOne: fields.valueNames,
+    documented: [{ properties: { key: { pattern: fields.tagPattern, maxLength: queueBytesMax } } }],
+  },
+);
+
+const write = operationUnion([
+  fields.putSchema({ op: z.literal('put') }),
+  fields.deleteSchema({ op: z.literal('delete') }),
+  increment,
+  enqueue,
+]);
+
+const isEmpty = { maxItems: 0 };
+/** A list may be null, which is how Go serializes an empty slice. */
+export const transactionSchema = strictRow(
+  {
+    if: boundedArray(condition, transactionItemsMax).nullish(),
+    do: boundedArray(z.preprocess(withCurrentNames, write), transactionItemsMax).nullish(),
+    read: boundedArray(fields.keyField, transactionItemsMax).nullish(),
+  },
+  { documented: [{ not: { properties: { if: isEmpty, do: isEmpty, read: isEmpty } } }] },
+).describe(
+  'Names at least one key. Different keys must have the same {tag}, and `do` writes each at most once.',
+);
 
 /** Returns the command that a body describes. Throws `KvorumError`. */
 export function parseTransaction(
@@ -36,77 +70,35 @@ export function parseTransaction(
   idempotencyKey: string,
   limits: Limits,
 ): TransactionCommand {
-  const parts = objectIn(parseJson(body), 'the body');
-  checkFields(parts, ['if', 'do', 'read'], 'the body');
+  const parts = validate(transactionSchema, parseJson(body), 'the body');
   return {
     type: 'transaction',
-    conditions: listIn(parts, 'if').map((row, at) => parseIf(objectIn(row, `if ${at}`), `if ${at}`)),
-    writes: listIn(parts, 'do').map((row, at) => parseWrite(objectIn(row, `do ${at}`), `do ${at}`, limits)),
-    reads: listIn(parts, 'read').map((key, at) => keyIn({ key }, `read ${at}`, keyBytesMost)),
+    conditions: (parts.if ?? []).map(({ key, version = null, absent }, index) => ({
+      key: fields.toKey(key, `if ${index}`),
+      version,
+      exists: absent === undefined,
+    })),
+    writes: (parts.do ?? []).map((row, index) => toWrite(row, `do ${index}`, limits)),
+    reads: (parts.read ?? []).map((key, index) => fields.toKey(key, `read ${index}`)),
     idempotencyKey,
   };
 }
 
-function listIn(parts: Fields, name: string): unknown[] {
-  const list = parts[name] ?? [];
-  if (!Array.isArray(list)) throw malformedBody(name, 'it must be an array');
-  if (list.length <= transactionItemsMax) return list as unknown[];
-  throw malformedBody(name, `it has ${list.length} items, ${transactionItemsMax} are allowed`);
-}
-
-function parseIf(row: Fields, where: string): TransactionCommand['conditions'][number] {
-  checkFields(row, ['key', 'version', 'absent', 'exists'], where);
-  const { version, absent, exists } = row;
-  const key = keyIn(row, where, keyBytesMost);
-  if ([version, absent, exists].filter((condition) => condition !== undefined).length !== 1)
-    throw malformedBody(where, 'it needs exactly one of version, absent and exists');
-  if (version === undefined) {
-    if (absent !== true && exists !== true) throw malformedBody(where, 'absent and exists can only be true');
-    return { key, version: null, exists: exists === true };
+function toWrite(row: z.output<typeof write>, where: string, limits: Limits): TransactionWrite {
+  if (row.op === 'put') return fields.toPut(row, where, limits);
+  if (row.op === 'delete') return fields.toDelete(row, where);
+  const key = fields.toKey(row.key, where, limits.maxKeyBytes);
+  if (row.op === 'enqueue') {
+    const { contentType = '', delay = 0 } = row;
+    return {
+      type: 'append',
+      key,
+      value: fields.toValue(row, where, limits),
+      contentType,
+      delayMs: secondsToMs(delay),
+    };
   }
-  const parsed = typeof version === 'string' ? parseVersion(version) : null;
-  if (parsed === null) throw malformedBody(where, 'version must be a version such as 486597520-17');
-  return { key, version: parsed, exists: true };
-}
-
-function parseWrite(fields: Fields, where: string, limits: Limits): TransactionWrite {
-  const row = withCurrentNames(fields, where);
-  switch (opIn(row, transactionFields, where)) {
-    case 'put':
-      return parsePut(row, where, limits);
-    case 'delete':
-      return parseDelete(row, where);
-    case 'increment':
-      return parseIncrement(row, where, limits);
-    case 'enqueue':
-      return parseAppend(row, where, limits);
-  }
-}
-
-function parseIncrement(row: Fields, where: string, limits: Limits): Increment {
-  const integer = (name: string): number => {
-    if (Number.isSafeInteger(row[name])) return row[name] as number;
-    throw malformedBody(where, `${name} must be an integer`);
-  };
-  return {
-    type: 'increment',
-    key: keyIn(row, where, limits.maxKeyBytes),
-    by: integer('by'),
-    min: (row.min ?? null) === null ? null : integer('min'),
-    max: (row.max ?? null) === null ? null : integer('max'),
-    condition: parseCondition(row, where),
-    ttlMs: row.ttl === undefined ? null : ttlMsOf(row.ttl, 'ttl', where),
-  };
-}
-
-function parseAppend(row: Fields, where: string, limits: Limits): Append {
-  const key = keyIn(row, where, limits.maxKeyBytes);
-  const delayMs = row.delay === undefined ? 0 : delayMsOf(row.delay, delaySecondsMax, 'delay', where);
-  return {
-    type: 'append',
-    key,
-    delayMs,
-    contentType: typeIn(row, where),
-    value: valueIn(row, where, limits),
-  };
+  const { by, min = null, max = null, ttl } = row;
+  const ttlMs = ttl === undefined ? null : secondsToMs(ttl);
+  return { type: 'increment', key, by, min, max, condition: fields.toCondition(row), ttlMs };
 }

@@ -1,10 +1,12 @@
 /** Parses the rows of an import or a key restore into writes. */
+import * as z from 'zod';
 import type { KvorumError } from '../../../core/errors.js';
 import type { Limits } from '../../../core/limits.js';
 import { hasTag } from '../../../core/ring/hash.js';
+import { quoted, validate } from '../json-validation.js';
 import { withCurrentNames } from '../legacy-names.js';
 import { malformedBody } from '../row-form.js';
-import { deleteFields, parseDelete, parsePut, putFields } from '../write-fields.js';
+import { deleteSchema, putSchema, toDelete, toPut } from '../write-fields.js';
 import { checkExpiringKey, checkPut, ttlSecondsMax } from '../write.js';
 import type { Put, Write } from '../write.js';
 
@@ -23,12 +25,16 @@ export interface ImportRow {
 type Fields = Readonly<Record<string, unknown>>;
 
 /** `version` is informational: the importing cluster assigns its own. */
-const knownFields = {
-  put: new Set([...putFields, 'expiresAt', 'notBefore', 'version', 'deleted']),
-  delete: new Set([...deleteFields, 'version', 'deleted']),
-};
-const timestamp = /^(\d{4}-\d\d-\d\d)T([01]\d|2[0-3]):\d\d:\d\d(\.\d+)?(Z|[+-]\d\d:\d\d)$/;
-const shownLength = 60;
+const commonShape = { version: z.string().optional(), deleted: z.boolean().optional() };
+const timestamp = z.iso
+  .datetime({ offset: true, error: 'must be an RFC 3339 timestamp such as 2030-01-31T12:00:00Z' })
+  .transform((text) => Date.parse(text));
+const putRow = putSchema({
+  ...commonShape,
+  expiresAt: timestamp.optional(),
+  notBefore: timestamp.optional(),
+});
+const deleteRow = deleteSchema(commonShape);
 
 /**
  * Parses and validates a row.
@@ -37,21 +43,15 @@ const shownLength = 60;
  * @param wallMs - The current wall-clock time.
  * @throws KvorumError if the row is invalid.
  */
-export function parseImportRow(row: Fields, where: string, limits: Limits, wallMs: number): ImportRow {
-  const fields = withCurrentNames(row, where);
-  const { deleted = false, version = '', expiresAt } = fields;
-  if (typeof deleted !== 'boolean') throw malformedBody(where, 'deleted must be true or false');
-  if (typeof version !== 'string') throw malformedBody(where, 'version must be a string');
-  const unknown = Object.keys(fields).find((name) => !knownFields[deleted ? 'delete' : 'put'].has(name));
-  if (unknown !== undefined)
-    throw malformedBody(where, `unknown field ${quoted(unknown)}${deleted ? ' in a deleted row' : ''}`);
+export function parseImportRow(fields: Fields, where: string, limits: Limits, wallMs: number): ImportRow {
   const permanent = { expiresAtMs: Infinity, line: 0, idempotencyKey: '' };
-  if (deleted) return { ...permanent, write: parseDelete(fields, where) };
-  const put = parsePut(fields, where, limits);
-  if (fields.notBefore !== undefined)
-    addDelay(put, parseTimestamp(fields, 'notBefore', where), wallMs, where);
-  if (expiresAt === undefined) return { ...permanent, write: put };
-  const expiresAtMs = parseTimestamp(fields, 'expiresAt', where);
+  if (fields.deleted === true)
+    return { ...permanent, write: toDelete(validate(deleteRow, fields, where), where) };
+  const row = validate(putRow, withCurrentNames(fields), where);
+  const put = toPut(row, where, limits);
+  if (row.notBefore !== undefined) addDelay(put, row.notBefore, wallMs, where);
+  const { expiresAt: expiresAtMs } = row;
+  if (expiresAtMs === undefined) return { ...permanent, write: put };
   const { expiry } = put;
   if (expiry?.type === 'keep') throw malformedBody(where, 'expiresAt and "ttl":"keep" exclude each other');
   // A dependent key has its owner's `expiresAt`. If a row also has `ttl`, the earlier expiry applies.
@@ -72,15 +72,6 @@ function addDelay(put: Put, notBeforeMs: number, wallMs: number, where: string):
   if (notBeforeMs > wallMs) put.notBeforeMs = notBeforeMs;
 }
 
-function parseTimestamp(fields: Fields, name: string, where: string): number {
-  const text = fields[name];
-  const [matched = '', date = ''] = typeof text === 'string' ? (timestamp.exec(text) ?? []) : [];
-  const time = Date.parse(matched);
-  // Date.parse turns February 30 into a day in March.
-  if (!Number.isNaN(time) && new Date(date).toISOString().startsWith(date)) return time;
-  throw malformedBody(where, `${name} must be an RFC 3339 timestamp such as 2030-01-31T12:00:00Z`);
-}
-
 /** Returns the owner that a row names; null if it has none. */
 export function ownerOfRow({ write }: ImportRow): Uint8Array | null {
   return write.type === 'put' && write.expiry?.type === 'owner' ? write.expiry.owner : null;
@@ -93,9 +84,4 @@ export function ownerOfRow({ write }: ImportRow): Uint8Array | null {
 export function rowProblem({ key }: Fields, error: KvorumError): string {
   const reason = error.detail.replace(/^Nothing was applied: /, '').replace(/\.$/, '');
   return typeof key === 'string' ? `${reason}; the key is ${quoted(key)}` : reason;
-}
-
-/** Quotes a name from the input for an error message, and shortens it if it is long. */
-export function quoted(name: string): string {
-  return JSON.stringify(name.length > shownLength ? `${name.slice(0, shownLength)}...` : name);
 }

@@ -120,7 +120,7 @@ function checkCounts(command: TransactionCommand): void {
   const { conditions, operations, reads } = translate(command, 0);
   const counts = [
     [conditions.length, 'conditions, including those in do'],
-    [operations.length, 'operations, where a write with ttl or with counts twice'],
+    [operations.length, 'operations, where a write with ttl or owner counts twice'],
     [
       operations.filter(({ type }) => type === 'append').length + reads.length,
       'enqueue operations and reads',

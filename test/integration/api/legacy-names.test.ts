@@ -52,7 +52,7 @@ describe('a request with a former name', () => {
       'POST',
       '/v1/batch',
       '[{"op":"put","key":"a","value":"","type":"a/b","contentType":"a/c"}]',
-      'only contentType',
+      'unknown field',
     ],
   ])('is rejected if it is ambiguous or misplaced: %s %s %s', async (method, target, body, message) => {
     const response = await api.fetch(target, { method, body });

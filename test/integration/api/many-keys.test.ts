@@ -135,7 +135,11 @@ describe('a batch', () => {
     ['two values', [{ op: 'put', key: 'a', value: '', valueBase64: '' }], 'valueBase64'],
     ['no base64', [{ op: 'put', key: 'a', valueBase64: 'a' }], 'valueBase64'],
     ['no version', [{ ...put('a'), ifMatch: 'x' }], 'ifMatch'],
-    ['two conditions', [{ ...put('a'), ifMatch: '*', ifAbsent: true }], 'condition'],
+    [
+      'two conditions',
+      [{ ...put('a'), ifMatch: '*', ifAbsent: true }],
+      'operation 0: specify at most one of ifMatch',
+    ],
     ['null', [null], 'operation 0'],
     ['too many', Array.from({ length: 1_001 }, () => ({ op: 'get', key: 'a' })), '1001'],
   ];

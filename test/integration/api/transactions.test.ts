@@ -100,6 +100,25 @@ describe('a transaction', () => {
     expect(api.store.rows.size).toBe(0);
   });
 
+  it.each<[unknown, string]>([
+    [{ do: [put('a'), { ...put('a'), ttl: 0 }] }, 'do 1: ttl must be a number of seconds above 0'],
+    [{ do: [{ op: 'get', key: 'a' }] }, 'do 0: op must be one of put, delete, increment, enqueue'],
+    [{ do: [{ op: 'delete' }] }, 'do 0: key is required'],
+    [{ do: [7] }, 'do 0: must be a JSON object'],
+    [{ if: [{ key: 'a', version: '3' }] }, 'if 0: version must be a version such as'],
+    [{ if: [{ key: 'a' }] }, 'if 0: specify exactly one of version, absent, exists'],
+    [{ read: ['a', ''] }, 'read 1: must not be empty'],
+    [{ read: 'a' }, 'the body: read must be a JSON array'],
+    [{ read: Array(1_001).fill(0) }, 'the body: read has 1001 items'],
+  ])('names the position and the field of an error (%#)', async (body, message) => {
+    expect((await problemIn('POST', '/v1/txn', await transact(body))).detail).toContain(message);
+  });
+
+  it('treats null as an absent list or bound', async () => {
+    const body = { if: null, do: [{ op: 'increment', key: 'a', by: 1, min: null, max: null }], read: null };
+    expect(await done(body)).toMatchObject({ incrementResults: [1] });
+  });
+
   it('is unavailable until the data format supports it', async () => {
     api.store.formatVersion = 1;
     const problem = await problemIn('POST', '/v1/txn', await transact({ do: [put('a')] }));

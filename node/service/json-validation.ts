@@ -1,0 +1,100 @@
+/** Validates JSON input against zod schemas, with errors that name the row and the field. */
+import * as z from 'zod';
+import { malformedBody } from './row-form.js';
+
+const shownLength = 60;
+
+/** Quotes a name from the input for an error message, and shortens it if it is long. */
+export function quoted(name: string): string {
+  return JSON.stringify(name.length > shownLength ? `${name.slice(0, shownLength)}...` : name);
+}
+
+/** Returns the message for an issue whose schema has none. It completes a sentence about the field. */
+function describeIssue(issue: z.core.$ZodRawIssue): string {
+  if (issue.code === 'unrecognized_keys') {
+    const allowed = Object.keys((issue.inst as z.ZodObject).shape).join(', ');
+    return `unknown field ${quoted(issue.keys[0] ?? '')}; allowed fields are ${allowed}`;
+  }
+  if (issue.input === undefined) return 'is required';
+  return issue.code === 'invalid_type' ? `must be a JSON ${issue.expected}` : 'is invalid';
+}
+
+/**
+ * Returns a value as parsed by a schema.
+ *
+ * @param where - Names the value in errors, such as `line 3`.
+ * @param itemName - Names the items of a value that is an array, such as `operation`.
+ * @throws KvorumError `malformed-body` for the first problem, such as `do 2: ttl must be a number`.
+ */
+export function validate<Output>(
+  schema: z.ZodType<Output>,
+  value: unknown,
+  where: string,
+  itemName = '',
+): Output {
+  const result = schema.safeParse(value, { error: describeIssue });
+  if (result.success) return result.data;
+  const { path = [], message = '' } = result.error.issues[0] ?? {};
+  const rowEnd = path.findLastIndex((step) => typeof step === 'number') + 1;
+  const row = rowEnd === 0 ? where : [itemName, ...path.slice(0, rowEnd)].join(' ').trim();
+  throw malformedBody(row, [...path.slice(rowEnd), message].join(' '));
+}
+
+/**
+ * Returns the schema of an array with a maximum length. The length is checked first, because zod would
+ * otherwise collect an issue for each of millions of invalid items.
+ */
+export function boundedArray<Item extends z.ZodType>(item: Item, maxItems: number) {
+  return z.preprocess((input, context) => {
+    if (Array.isArray(input) && input.length > maxItems)
+      context.addIssue(`has ${input.length} items, but at most ${maxItems} are allowed`);
+    return input;
+  }, z.array(item).max(maxItems));
+}
+
+/** Returns the schema of a row whose `op` field selects one of several schemas. */
+export function operationUnion<const Variants extends readonly [Operation, ...Operation[]]>(
+  variants: Variants,
+) {
+  const message = `must be one of ${variants.map(({ shape }) => shape.op.value).join(', ')}`;
+  return z.discriminatedUnion('op', variants, {
+    error: ({ code }) => (code === 'invalid_union' ? message : undefined),
+  });
+}
+
+type Operation = z.ZodObject<{ op: z.ZodLiteral<string> }, z.core.$strict>;
+
+/** Constraints on the combination of an object's fields. */
+interface FieldRules<Field> {
+  exactlyOne?: readonly Field[];
+  atMostOne?: readonly (readonly Field[])[];
+  /** JSON Schemas of rules that the operation enforces itself. They are only published. */
+  documented?: readonly object[];
+}
+
+/** Returns the schema of an object without unknown fields. `rules` are both enforced and published. */
+export function strictRow<Shape extends z.ZodRawShape>(
+  shape: Shape,
+  { exactlyOne, atMostOne = [], documented = [] }: FieldRules<keyof Shape & string> = {},
+) {
+  const groups = exactlyOne === undefined ? atMostOne : [exactlyOne, ...atMostOne];
+  const allOf = groups.flatMap((names) =>
+    names.flatMap((name, index) =>
+      names.slice(index + 1).map((other): object => ({ not: { required: [name, other] } })),
+    ),
+  );
+  if (exactlyOne !== undefined)
+    allOf.push({ not: { allOf: exactlyOne.map((name) => ({ not: { required: [name] } })) } });
+  return z
+    .strictObject(shape)
+    .check(({ value, issues }) => {
+      for (const names of groups) {
+        let count = 0;
+        for (const name of names) if ((value as Record<string, unknown>)[name] !== undefined) count += 1;
+        if (count === 1 || (count === 0 && names !== exactlyOne)) continue;
+        const message = `specify ${names === exactlyOne ? 'exactly' : 'at most'} one of ${names.join(', ')}`;
+        issues.push({ code: 'custom', input: value, message });
+      }
+    })
+    .meta({ allOf: [...allOf, ...documented] });
+}
