@@ -30,7 +30,7 @@ const tiers = {
     'more simulation seeds': () =>
       simulate('--from', defaultSeeds + 1, '--seeds', extendedSeeds - defaultSeeds),
     'fault profiles': () => simulate('--fault-profiles'),
-    mutations: () => simulate('--planted-bugs', '--everywhere', '--share', 8, '--seeds', 600),
+    mutations: () => simulate('--mutations', '--everywhere'),
   },
 };
 

@@ -31,7 +31,7 @@ export class AccessChanges {
   start(): void {
     if (!this.world.profile.changesAccess || this.isOver) return;
     this.newest = documentOf(this.newest.version + 1);
-    this.world.coverage.count('access changed');
+    this.world.coverage.count('access policy changed');
     for (const controller of this.world.controllers) {
       const document = this.newest;
       this.world.scheduler.schedule(this.random.between(0, toldMsMax), 'access told', () => {
@@ -52,7 +52,7 @@ export class AccessChanges {
     if (!profile.changesAccess) return undefined;
     for (const { run } of controllers) run?.process.enter(() => run.controller.accessChanged(this.newest));
     const behind = nodes.find(({ id }) => (this.adopted.get(id) ?? 0) < this.newest.version);
-    return behind === undefined ? undefined : `${behind.id} has older rules`;
+    return behind === undefined ? undefined : `${behind.id} has an outdated access policy`;
   }
 
   keeperOf(run: WorkerRun): AccessKeeper | undefined {
@@ -75,7 +75,10 @@ export class AccessChanges {
       },
       adopt: ({ version }) => {
         if (version < adopted)
-          throw new SimulationFailure('older rights', `${node.id} went from ${adopted} back to ${version}`);
+          throw new SimulationFailure(
+            'access policy',
+            `${node.id} reverted from version ${adopted} to ${version}`,
+          );
         adopted = version;
         if (node.run === run) this.adopted.set(node.id, version);
       },

@@ -68,7 +68,7 @@ export class ArchivedLog {
   }
 
   write(mark: LogMark): void {
-    this.world.coverage.count(mark.number > mark.first ? 'log marked' : 'log begun anew');
+    this.world.coverage.count(mark.number > mark.first ? 'restore point written' : 'log archive restarted');
     this.marks.push(mark);
     const own = this.marks.filter(({ number }) => number >= mark.first && number <= mark.number);
     const names = new Set(own.flatMap(({ files }) => files.map(({ name }) => name)));
@@ -76,13 +76,16 @@ export class ArchivedLog {
     for (const { partition, epoch, seq } of [...names].flatMap((name) => this.files.get(name) ?? [])) {
       const [, markedSeq = 0] = mark.partitions[partition] ?? [];
       if (seq <= markedSeq && !this.world.invariants.isCommitted(partition, { epoch, seq }))
-        throw new SimulationFailure('archived log', `${epoch}-${seq} in partition ${partition} never was`);
+        throw new SimulationFailure(
+          'log archive',
+          `entry ${epoch}-${seq} of partition ${partition} is not committed`,
+        );
       found[partition]?.add(seq);
     }
     for (const [partition, [, markedSeq, sinceSeq]] of mark.partitions.entries())
       for (let seq = sinceSeq + 1; seq <= markedSeq; seq += 1)
         if (found[partition]?.has(seq) !== true)
-          throw new SimulationFailure('archived log', `${seq} in partition ${partition} is missing`);
+          throw new SimulationFailure('log archive', `entry ${seq} of partition ${partition} is missing`);
   }
 }
 

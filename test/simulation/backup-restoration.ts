@@ -99,7 +99,7 @@ export class BackupRestoration extends Restoration {
 
   private burn(awayMs: number): void {
     const { world } = this;
-    world.coverage.count('everything burnt, and restored from a backup');
+    world.coverage.count('total cluster loss and restore from a backup');
     world.note('fault', 'everything burns');
     for (const controller of world.controllers) controller.stop();
     for (const node of world.nodes) {

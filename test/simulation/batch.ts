@@ -3,22 +3,30 @@
  * deterministic across machines.
  */
 import { Worker, isMainThread, parentPort } from 'node:worker_threads';
-import { plant, faultProfileOf } from './planted-bugs.js';
-import type { PlantedBug } from './planted-bugs.js';
+import { applyMutation, faultProfileOf } from './mutations.js';
+import type { Mutation } from './mutations.js';
 import type { SeedResult } from './run.js';
 import { runSeed } from './run.js';
 
 export interface SeedJob {
   seed: number;
   /** The mutation whose fault profile is used; null for the seed's own profile. */
-  bug: PlantedBug | null;
+  mutation: Mutation | null;
   /** Whether the mutation itself is also applied. */
-  planted: boolean;
+  isApplied: boolean;
 }
 
-export function runJob({ seed, bug, planted }: SeedJob, trace?: (line: string) => void): Promise<SeedResult> {
-  if (bug === null) return runSeed({ seed, trace });
-  return runSeed({ seed, adapt: faultProfileOf(bug), plant: planted ? () => plant(bug) : undefined, trace });
+export function runJob(
+  { seed, mutation, isApplied }: SeedJob,
+  trace?: (line: string) => void,
+): Promise<SeedResult> {
+  if (mutation === null) return runSeed({ seed, trace });
+  return runSeed({
+    seed,
+    adapt: faultProfileOf(mutation),
+    mutate: isApplied ? () => applyMutation(mutation) : undefined,
+    trace,
+  });
 }
 
 /**
@@ -64,7 +72,7 @@ function runThread(
     });
     thread.on('error', reject);
     thread.on('exit', () => {
-      if (job !== null) reject(new Error(`the thread ended in the middle of seed ${job.seed}`));
+      if (job !== null) reject(new Error(`the thread exited while running seed ${job.seed}`));
     });
     give();
   });

@@ -156,7 +156,7 @@ export class SimulatedClient {
       (target, reply) => target.gateway.history(query, reply),
       (answer) => {
         const result = answer.type === 'answered' ? answer.outcome : null;
-        this.world.coverage.count(`client: past value ${result?.type ?? answer.type}`);
+        this.world.coverage.count(`client: history read ${result?.type ?? answer.type}`);
         if (result !== null) checkPast(this.world.history, key, version, result);
         done();
       },
@@ -267,7 +267,7 @@ export class SimulatedClient {
     if (result.type !== 'unknown') call.returnedAt = this.world.scheduler.now;
     if (result.type === 'applied') this.show(call.key, result.version);
     if (answer.type === 'answered' && answer.outcome.type === 'applied' && answer.outcome.replayed) {
-      this.world.coverage.count('client: replayed answer');
+      this.world.coverage.count('client: replayed response');
     }
     this.world.coverage.count(`client: ${call.kind} ${result.type}`);
     this.record(call, result.type !== 'unknown' && result.type !== 'notApplied');

@@ -72,12 +72,12 @@ export class Disaster {
       ? nodes
       : nodes.filter(({ id }) => voters.slice(0, random.integer(2, 3)).includes(id));
     if (!isOlder && random.chance(0.5)) {
-      this.world.coverage.count('most disks of a partition given up');
+      this.world.coverage.count('data loss confirmed');
       this.givenUp.begin(nodes.filter(({ id }) => voters.includes(id)));
       return true;
     }
     this.world.coverage.count(
-      isOlder ? 'all disks set back, each to another instant' : 'most disks of a partition lost',
+      isOlder ? 'all disks rolled back to different times' : 'most disks of a partition lost',
     );
     for (const node of hit) node.stop('power');
     for (const node of hit) this.lose(node, isOlder);
@@ -147,8 +147,8 @@ export class Disaster {
       const known = before?.partitions[partition];
       if (isLossAccepted(record) && !this.codes.has(record.primary.storeId))
         throw new SimulationFailure(
-          'accepted loss',
-          `partition ${partition} began anew, which nobody accepted`,
+          'unsafe recovery',
+          `partition ${partition} was reset without a confirmation of the data loss`,
         );
       // A stale store that was due for quarantine is now the latest replica.
       if (isLossAccepted(record))

@@ -51,7 +51,7 @@ export class DiskMixUps {
     if (kept?.storeId !== node.disk.engine.storeId || this.swapped !== null) return;
     if (world.ringStore.notedPosition(node.id, kept.storeId) <= kept.position) return;
     this.images.delete(node);
-    world.coverage.count('disk set back while others are away');
+    world.coverage.count('disk rolled back while other workers are down');
     this.replace(node, kept);
   }
 
@@ -61,7 +61,7 @@ export class DiskMixUps {
     const { ring } = world;
     const { engine } = node.disk;
     if (node.run === null || ring === null || this.swapped !== null || !world.ringStore.hasNotes) return;
-    world.coverage.count('disk of a copied cluster');
+    world.coverage.count('disk of a cloned cluster');
     const { storeId, position } = engine;
     this.replace(node, { image: engine.image(), storeId, position });
     const epoch = ring.epochCounter + versionsAhead;

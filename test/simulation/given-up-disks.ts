@@ -63,12 +63,12 @@ export class GivenUpDisks {
    * Checks that lost writes held by a returning disk were retained. `lost` lists the calls whose effects are
    * gone.
    */
-  checker(lost: readonly HistoryCall[]): Finding {
+  check(lost: readonly HistoryCall[]): Finding {
     for (const { partition, result } of lost) {
       if (result.type !== 'applied') continue;
       const holders = this.disks.filter(({ logs }) => holds(logs[partition], result.version));
       if (holders.length > 0 && !holders.some(({ storeId }) => this.world.keptStores.has(storeId)))
-        return `partition ${partition}: ${versionText(result.version)} was on a disk that came back, and was deleted`;
+        return `partition ${partition}: ${versionText(result.version)} was deleted from a disk that had returned`;
     }
     return undefined;
   }

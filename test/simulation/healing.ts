@@ -26,27 +26,28 @@ function partitionDifference(
   record: PartitionRecord,
   replicationFactor: number,
 ): string | undefined {
-  if (record.epoch === 0) return 'not configured yet';
-  if (record.attempt !== record.epoch) return `attempt ${record.attempt} is under way`;
+  if (record.epoch === 0) return 'no configuration yet';
+  if (record.attempt !== record.epoch) return `reconfiguration to epoch ${record.attempt} is pending`;
   if (record.voters.length !== replicationFactor) return `${record.voters.length} voters`;
   if (record.learners.length > 0) return `${record.learners.length} learners`;
   let level: string | undefined;
   for (const voter of record.voters) {
     const run = world.node(voter.id)?.run ?? null;
-    if (world.olderStores.has(voter.storeId)) return `${voter.id} has an older image of its disk`;
-    if (run?.identity.storeId !== voter.storeId) return `${voter.id} has another store`;
+    if (world.olderStores.has(voter.storeId)) return `${voter.id} has a stale disk`;
+    if (run?.identity.storeId !== voter.storeId) return `${voter.id} has a different store ID`;
     if (run.node.disk.engine.corruptPartitions().includes(partition))
-      return `${voter.id} has a damaged table`;
+      return `${voter.id} has a corrupt table`;
     const replica = run.worker.inspect().find((found) => found.partition === partition);
     if (replica === undefined) return `${voter.id} has no replica`;
     const { lastSeq, syncedEpoch, appliedSeq } = replica.log;
     if (voter.id === record.primary.id && replica.leader?.active !== true)
-      return `${voter.id} does not serve`;
+      return `${voter.id} is not serving`;
     if (appliedSeq !== lastSeq) return `${voter.id} has applied ${appliedSeq} of ${lastSeq}`;
     const position = `${syncedEpoch}/${lastSeq}`;
     level ??= position;
-    if (level !== position) return `positions ${level} and ${position}`;
-    if (syncedEpoch !== record.epoch) return `${voter.id} is synced in ${syncedEpoch}, not ${record.epoch}`;
+    if (level !== position) return `replicas are at different positions: ${level} and ${position}`;
+    if (syncedEpoch !== record.epoch)
+      return `${voter.id} is synced in epoch ${syncedEpoch}, not ${record.epoch}`;
   }
   return undefined;
 }

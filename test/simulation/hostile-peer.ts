@@ -23,7 +23,7 @@ export class HostilePeer {
   strike(run: WorkerRun | null): void {
     const ring = run?.worker.ring() ?? null;
     if (run === null || ring === null || !run.process.alive || run.process.paused) return;
-    this.world.coverage.count('hostile peer');
+    this.world.coverage.count('malicious peer');
     const attack = this.random.integer(1, 4);
     if (attack === 1) this.orderImpossibleFence(run, ring);
     else if (attack === 2) this.tellOfImpossibleEpoch(run);
@@ -61,7 +61,7 @@ export class HostilePeer {
       run.worker.peerConnected({ id: stranger, storeId: 's', bootCount: 1, runId: this.world.newRunId() });
     });
     say([word]);
-    scheduler.schedule(staysMs, 'hostile peer', () => {
+    scheduler.schedule(staysMs, 'malicious peer', () => {
       if (!run.process.alive) return;
       // A worker that obeyed has reported its log by now. Tell it to truncate that log.
       const epochStarts = [{ epoch, firstSeq: 1 }];

@@ -22,7 +22,8 @@ export class BrokenPart {
     private readonly fault: LastingFault,
   ) {
     const [one, other] = random.shuffled(world.nodes);
-    if (one === undefined || other === undefined) throw new Error('a part of a cluster can break');
+    if (one === undefined || other === undefined)
+      throw new Error('a permanent fault requires at least two workers');
     const isLost = fault === 'down' || fault === 'cutOff' || fault === 'frozen';
     this.lost = isLost ? one : null;
     const harmed = fault === 'parted' || fault === 'deaf' ? [one, other] : [one];
@@ -32,7 +33,7 @@ export class BrokenPart {
 
   private begin(one: WorkerNode, other: WorkerNode): void {
     const { network, nodes, controllers, coverage } = this.world;
-    coverage.count(`lasting fault: ${this.fault}`);
+    coverage.count(`permanent fault: ${this.fault}`);
     if (this.world.scheduler.tracing)
       this.world.note('fault', `lasting: ${this.fault} ${one.id} ${other.id}`);
     switch (this.fault) {
@@ -69,12 +70,13 @@ export class BrokenPart {
         .node(id)
         ?.run?.worker.inspect()
         .find((found) => found.partition === partition);
-      if (record.attempt !== record.epoch) return `${name}: attempt ${record.attempt} is under way`;
-      if (id === this.lost?.id || replica?.leader?.active !== true) return `${name}: ${id} does not serve`;
+      if (record.attempt !== record.epoch)
+        return `${name}: reconfiguration to epoch ${record.attempt} is pending`;
+      if (id === this.lost?.id || replica?.leader?.active !== true) return `${name}: ${id} is not serving`;
       if (this.lost === null || nodes.length <= profile.replicationFactor) continue;
-      if (record.learners.length > 0) return `${name}: is being copied`;
+      if (record.learners.length > 0) return `${name}: a replica is being rebuilt`;
       if (record.voters.some((voter) => voter.id === this.lost?.id))
-        return `${name}: ${this.lost.id} has a vote`;
+        return `${name}: ${this.lost.id} is still a voter`;
       if (record.voters.length !== profile.replicationFactor)
         return `${name}: ${record.voters.length} voters`;
     }

@@ -122,7 +122,8 @@ export class SimulatedProcess {
   enter(run: () => void, unordered = false): void {
     if (!this.alive) return;
     if (this.paused) {
-      if (this.backlog.length >= backlogMax) throw new SimulationFailure('bound', `backlog of ${this.name}`);
+      if (this.backlog.length >= backlogMax)
+        throw new SimulationFailure('limit', `the backlog of ${this.name} exceeds ${backlogMax} events`);
       this.backlog.push({ run, first: unordered && this.random.chance(0.3) });
       return;
     }
@@ -221,7 +222,8 @@ export class SimulatedProcess {
   private runDeferred(): void {
     const countMax = this.iterationMsMax > 0 ? this.deferred.length : Infinity;
     for (let count = 0; count < countMax && this.deferred.length > 0; count += 1) {
-      if (count > deferredMax) throw new SimulationFailure('bound', `deferred work of ${this.name}`);
+      if (count > deferredMax)
+        throw new SimulationFailure('limit', `${this.name} deferred more than ${deferredMax} callbacks`);
       this.deferred.shift()?.();
     }
     if (this.deferred.length > 0) this.runDeferredAfter(this.random.between(0, this.iterationMsMax));

@@ -1,16 +1,23 @@
 /**
  * Command-line entry point of the simulation. `--seeds N` runs a batch of seeds, `--seed S` replays one,
- * `--fault-profiles` runs the targeted fault profiles, and `--planted-bugs` applies each mutation in turn and
- * reports how many seeds were needed to detect it.
+ * `--fault-profiles` runs the targeted fault profiles, and `--mutations` applies each mutation in turn and
+ * reports the seed that detects it.
  */
 import { Command, InvalidArgumentError } from 'commander';
 import { runJob } from './batch.js';
 import { branches, coverageSeedsMin, faults } from './coverage.js';
-import { findPlantedBugs, nameOf } from './planted-bugs.js';
-import type { PlantedBug } from './planted-bugs.js';
+import { findMutations, nameOf } from './mutations.js';
+import type { Mutation } from './mutations.js';
 import { failuresShownMax, runJobs } from './progress.js';
 import { distinctFaultProfiles } from './fault-profiles.js';
-import { searchPlantedBugs, isWhole, shareOfDay, searchSeedsMax, whyNotSearched } from './bug-search.js';
+import {
+  disablesEverywhere,
+  recordSeed,
+  searchMutations,
+  searchSeedsMax,
+  skipReason,
+} from './mutation-search.js';
+import type { SearchOutcome } from './mutation-search.js';
 
 interface Options {
   seeds?: number;
@@ -18,35 +25,35 @@ interface Options {
   seed?: number;
   trace: boolean;
   faultProfiles: boolean;
-  plantedBugs: boolean;
+  mutations: boolean;
   everywhere: boolean;
-  share: number;
+  recordSeeds: boolean;
   rule?: string;
-  hold: boolean;
+  mutate: boolean;
   workers: number;
   keepGoing: boolean;
 }
 
-const dayMs = 86_400_000;
-
-function wholeNumber(text: string): number {
+function parseCount(text: string): number {
   const value = Number(text);
-  if (!Number.isSafeInteger(value) || value < 0) throw new InvalidArgumentError('not a whole number');
+  if (!Number.isSafeInteger(value) || value < 0)
+    throw new InvalidArgumentError('Expected a non-negative integer.');
   return value;
 }
 
 /** Returns the mutations whose name contains `text`. */
-function bugsNamed(text: string): PlantedBug[] {
-  const bugs = findPlantedBugs();
-  const found = bugs.filter((bug) => nameOf(bug).includes(text));
+function mutationsNamed(text: string): Mutation[] {
+  const mutations = findMutations();
+  const found = mutations.filter((mutation) => nameOf(mutation).includes(text));
   if (found.length > 0) return found;
-  throw new InvalidArgumentError(`no such planted bug; known: ${bugs.map(nameOf).join(', ')}`);
+  const rules = new Set(mutations.map(({ rule }) => rule));
+  return program.error(`No mutation matches '${text}'. Known rules: ${[...rules].join(', ')}`);
 }
 
 async function replay(seed: number, options: Options): Promise<boolean> {
-  const [bug = null] = options.rule === undefined ? [] : bugsNamed(options.rule);
+  const [mutation = null] = options.rule === undefined ? [] : mutationsNamed(options.rule);
   const trace = options.trace ? (line: string) => console.log(line) : undefined;
-  const result = await runJob({ seed, bug, planted: !options.hold }, trace);
+  const result = await runJob({ seed, mutation, isApplied: options.mutate }, trace);
   console.log(`seed ${seed}: ${result.events} events, ${result.calls} calls, event hash ${result.digest}`);
   if (result.failure !== null) console.log(`FAILED ${result.failure.found}: ${result.failure.reason}`);
   return result.failure === null;
@@ -57,14 +64,14 @@ async function runMany(options: Options): Promise<boolean> {
   const { from, seeds = 200 } = options;
   const jobs = Array.from({ length: seeds }, (_, index) => ({
     seed: from + index,
-    bug: null,
-    planted: false,
+    mutation: null,
+    isApplied: false,
   }));
   const { passed, failed, coverage } = await runJobs(jobs, options);
   const expected = [...faults, ...branches];
   const missing = seeds >= coverageSeedsMin ? coverage.missing(expected) : [];
-  console.log(`What was hit:\n${coverage.table(expected)}`);
-  if (missing.length > 0) console.log(`FAILED coverage: never hit: ${missing.join(', ')}`);
+  console.log(`Coverage:\n${coverage.table(expected)}`);
+  if (missing.length > 0) console.log(`FAILED coverage: never occurred: ${missing.join(', ')}`);
   console.log(`${passed} passed, ${failed} failed`);
   return failed === 0 && missing.length === 0;
 }
@@ -75,8 +82,8 @@ async function runFaultProfiles(options: Options): Promise<boolean> {
   const jobs = distinctFaultProfiles().flatMap((rule) =>
     Array.from({ length: seeds }, (_, index) => ({
       seed: from + index,
-      bug: { rule, place: null },
-      planted: false,
+      mutation: { rule, place: null },
+      isApplied: false,
     })),
   );
   const { passed, failed } = await runJobs(jobs, options);
@@ -84,64 +91,69 @@ async function runFaultProfiles(options: Options): Promise<boolean> {
   return failed === 0;
 }
 
-async function runPlantedBugs(options: Options): Promise<boolean> {
-  const asked = bugsNamed(options.rule ?? '');
-  const harmful = asked.filter((bug) => {
-    return (whyNotSearched(bug) === null || asked.length === 1) && (!options.everywhere || isWhole(bug));
+function describeOutcome({ mutation, detection }: SearchOutcome): string {
+  if (detection === null)
+    return ` none  ${disablesEverywhere(mutation) ? 'not detected' : 'masked by other call sites'}`;
+  const [firstLine = ''] = detection.reason.split('\n');
+  return `${String(detection.seed).padStart(5)}  ${detection.found}: ${firstLine.slice(0, 110)}`;
+}
+
+/** Returns why the search for a mutation counts as failed, or null if it passed. */
+function searchFailure({ mutation, detection, controlFailures }: SearchOutcome): string | null {
+  if (controlFailures.length > 0) return `seeds ${controlFailures.join(', ')} also fail without the mutation`;
+  return detection === null && disablesEverywhere(mutation) ? 'no seed detected it' : null;
+}
+
+async function runMutations(options: Options): Promise<boolean> {
+  const { rule = '', everywhere, workers, seeds = searchSeedsMax } = options;
+  const selected = mutationsNamed(rule).filter((mutation) => !everywhere || disablesEverywhere(mutation));
+  const searched = selected.filter((mutation) => skipReason(mutation) === null || selected.length === 1);
+  const width = Math.max(...selected.map((mutation) => nameOf(mutation).length));
+  const printRow = (name: string, text: string) => console.log(`${name.padEnd(width)}  ${text}`);
+  printRow('mutation', ' seed  detected by');
+  const outcomes = await searchMutations(searched, workers, seeds, (outcome) => {
+    printRow(nameOf(outcome.mutation), describeOutcome(outcome));
+    if (options.recordSeeds) recordSeed(outcome);
   });
-  const bugs = shareOfDay(harmful, options.share, Math.floor(Date.now() / dayMs));
-  const width = Math.max(...bugs.map((bug) => nameOf(bug).length));
-  console.log(`${'planted bug'.padEnd(width)}  seeds  found by`);
-  const outcomes = await searchPlantedBugs(
-    bugs,
-    options.workers,
-    options.seeds ?? searchSeedsMax,
-    (outcome) => {
-      const { bug, seedsNeeded, found, reason, innocent } = outcome;
-      const [firstLine = ''] = reason.split('\n');
-      const seeds = seedsNeeded === null ? 'none' : String(seedsNeeded);
-      const isSpare = seedsNeeded === null && !isWhole(bug);
-      const note = innocent.length > 0 ? `  (failed with all rules in force: ${innocent.join()})` : '';
-      console.log(
-        `${nameOf(bug).padEnd(width)}  ${seeds.padStart(5)}  ` +
-          (isSpare ? 'other places enforce the same' : `${found}: ${firstLine.slice(0, 110)}${note}`),
-      );
-    },
-  );
-  for (const bug of options.share === 1 ? asked : []) {
-    const reason = whyNotSearched(bug);
-    if (reason !== null) console.log(`${nameOf(bug).padEnd(width)}      -  ${reason}`);
+  for (const mutation of selected) {
+    const reason = skipReason(mutation);
+    if (reason !== null) printRow(nameOf(mutation), `    -  ${reason}`);
   }
-  const found = outcomes.filter(({ seedsNeeded, bug }) => seedsNeeded !== null || !isWhole(bug)).length;
-  const clean = outcomes.every(({ innocent }) => innocent.length === 0);
-  console.log(`${found} passed, ${outcomes.length - found} failed`);
-  return found === outcomes.length && clean;
+  const failures = outcomes.flatMap((outcome) => {
+    const failure = searchFailure(outcome);
+    return failure === null ? [] : [`FAILED mutation ${nameOf(outcome.mutation)}: ${failure}`];
+  });
+  for (const line of failures) console.log(line);
+  console.log(`${outcomes.length - failures.length} passed, ${failures.length} failed`);
+  return failures.length === 0;
 }
 
 const program = new Command('simulate')
-  .description('Runs the whole cluster under simulated clocks, network, disks and faults, from seeds.')
+  .description(
+    'Runs a deterministic simulation of a cluster, with simulated clocks, network, disks and faults.',
+  )
   .option(
     '--seeds <count>',
-    'how many seeds to run (200); of each faultProfile (3); at most for each planted bug (2000)',
-    wholeNumber,
+    `number of seeds (default: 200, 3 per fault profile, or at most ${searchSeedsMax} per mutation)`,
+    parseCount,
   )
-  .option('--from <seed>', 'the first of them', wholeNumber, 1)
-  .option('--seed <seed>', 'replays one seed and prints its event hash', wholeNumber)
-  .option('--trace', 'prints what happens in the replay', false)
-  .option('--fault-profiles', 'runs the faults that make planted bugs show, with all rules in force', false)
-  .option('--planted-bugs', 'plants one bug at a time until a seed notices', false)
-  .option('--everywhere', 'with --planted-bugs: no rule broken in one of its places alone', false)
-  .option('--share <count>', 'with --planted-bugs: one out of so many, another one each day', wholeNumber, 1)
-  .option('--rule <text>', 'only planted bugs whose name contains this; with --seed: the first of them')
-  .option('--hold', 'with --seed and --rule: the faults alone, with all rules in force', false)
-  .option('--workers <count>', 'threads', wholeNumber, 1)
-  .option('--keep-going', `goes on after ${failuresShownMax} failures`, false);
+  .option('--from <seed>', 'first seed to run', parseCount, 1)
+  .option('--seed <seed>', 'replay one seed and print its event hash', parseCount)
+  .option('--trace', 'with --seed: print a trace of the events', false)
+  .option('--fault-profiles', 'run the fault profile of each mutation with all safety rules enabled', false)
+  .option('--mutations', 'disable each safety rule in turn and search for a seed that detects it', false)
+  .option('--everywhere', 'with --mutations: skip those that disable only one of several call sites', false)
+  .option('--record-seeds', 'with --mutations: save the detecting seeds, which later runs try first', false)
+  .option('--rule <text>', 'select the mutations whose name contains this text; --seed uses the first')
+  .option('--no-mutate', 'with --seed and --rule: use the fault profile but keep the rule enabled')
+  .option('--workers <count>', 'number of threads', parseCount, 1)
+  .option('--keep-going', `continue after ${failuresShownMax} failures`, false);
 
 program.parse();
 const options = program.opts<Options>();
-let fine: boolean;
-if (options.seed !== undefined) fine = await replay(options.seed, options);
-else if (options.faultProfiles) fine = await runFaultProfiles(options);
-else if (options.plantedBugs) fine = await runPlantedBugs(options);
-else fine = await runMany(options);
-process.exitCode = fine ? 0 : 1;
+let passed: boolean;
+if (options.seed !== undefined) passed = await replay(options.seed, options);
+else if (options.faultProfiles) passed = await runFaultProfiles(options);
+else if (options.mutations) passed = await runMutations(options);
+else passed = await runMany(options);
+process.exitCode = passed ? 0 : 1;

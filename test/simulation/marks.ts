@@ -26,7 +26,7 @@ export class Marks {
     run?.process.enter(() =>
       run.controller.takeMark((outcome) => {
         const isTaken = 'positions' in outcome;
-        this.world.coverage.count(isTaken ? 'mark taken' : 'mark refused');
+        this.world.coverage.count(isTaken ? 'consistent cut taken' : 'consistent cut failed');
         if (isTaken) this.taken.push(outcome);
       }),
     );

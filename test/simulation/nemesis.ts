@@ -123,7 +123,7 @@ export class Nemesis {
           .slice(0, 2)
           .forEach((each) => this.kill(each));
       case 'killAll':
-        this.count('all killed at once');
+        this.count('all workers killed');
         return this.world.nodes.forEach((each) => this.kill(each, 200));
       case 'powerLoss':
         return this.losePower(node);
@@ -228,7 +228,7 @@ export class Nemesis {
     const { scheduler, profile } = this.world;
     scheduler.schedule(this.random.between(0, profile.limits.readLeaseDurationMs), 'fault', () => {
       if (!this.active) return;
-      this.count('machine suspended while cut off');
+      this.count('machine suspended while partitioned');
       this.suspend(run, this.random.between(20, 300));
     });
   }
@@ -241,7 +241,7 @@ export class Nemesis {
     const { reads, leasesMeetStoppedClocks, limits } = this.world.profile;
     const isForLong = reads === 'quorum' || leasesMeetStoppedClocks;
     if (!this.random.chance(isForLong ? 0.5 : 0.2)) return run?.process.pause(durationMs, 'monotonic');
-    this.count('both clocks stood still');
+    this.count('both clocks stopped');
     run?.process.pause(isForLong ? durationMs : limits.readLeaseMarginMs / 4, 'bothClocks');
   }
 
@@ -253,7 +253,7 @@ export class Nemesis {
     if (node.run === null || node.olderTwin !== null || this.world.profile.replicationFactor === 1) return;
     // A copy made during a commit would lack data that the original then reports as durable, making it stale.
     if (node.disk.isCommitting) return;
-    this.count('twin');
+    this.count('duplicate worker process');
     const engine = this.world.newEngine();
     engine.restore(node.disk.engine.image());
     this.freezeSoon(node.run);
@@ -278,7 +278,7 @@ export class Nemesis {
 
   private damage(node: WorkerNode): void {
     if (!this.mayLose(node)) return;
-    if (node.disk.engine.damageRow(this.random)) this.count('row damaged');
+    if (node.disk.engine.damageRow(this.random)) this.count('row corrupted');
   }
 
   /** Corrupts a log entry while the host is off. The next start detects it. */
@@ -288,7 +288,7 @@ export class Nemesis {
     node.stop('power');
     const partition = engine.damageLog(this.random);
     if (partition !== null) {
-      this.count('log damaged');
+      this.count('log corrupted');
       this.world.invariants.logDamaged(engine.storeId, partition);
     }
     this.world.restartLater(node, this.away());
@@ -354,7 +354,7 @@ export class Nemesis {
     const earlierRun = kept.starts < node.starts;
     if (earlierRun !== (kind === 'rollBack')) return;
     this.images.delete(node);
-    this.count(kind === 'rollBack' ? 'disk rolled back' : 'disk rolled back within a run');
+    this.count(kind === 'rollBack' ? 'disk rolled back' : 'disk rolled back within a boot');
     node.stop('power');
     this.world.lostStores.add(engine.storeId);
     if (earlierRun) this.world.olderStores.add(engine.storeId);

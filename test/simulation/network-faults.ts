@@ -28,7 +28,7 @@ export class NetworkFaults {
       for (const left of places.slice(0, size)) {
         for (const right of places.slice(size)) blocked.push([left, right], [right, left]);
       }
-      coverage.count('partition of two sides');
+      coverage.count('partition two-way');
     } else if (kind === 'oneWay') {
       const everyone = this.random.chance(0.5);
       for (const right of everyone ? places.slice(1) : [other]) {
@@ -43,7 +43,7 @@ export class NetworkFaults {
       network.slowDown(one, other, this.random.pick([20, 150, 600]));
       return this.dependencies.later(() => network.slowDown(one, other, 0));
     } else {
-      coverage.count('stream broken');
+      coverage.count('connection broken');
       return network.breakStream(one, other);
     }
     for (const [from, to] of blocked) network.block(from, to);

@@ -122,7 +122,7 @@ export class Network {
     }
     this.deliverLater(from, receiver, frame, this.arrival(from.place, receiver.place));
     if (frame.repeatable && this.random.chance(this.profile.duplicateChance)) {
-      this.coverage.count('message doubled');
+      this.coverage.count('message duplicated');
       const again = this.delay(from.place, receiver.place) + this.random.between(0, this.profile.lateMs);
       this.deliverLater(from, receiver, frame, again);
     }
@@ -223,7 +223,7 @@ export class Network {
     this.muteMs.set(direction, muteMs);
     if (muteMs <= this.profile.silentMs) return;
     this.muteMs.delete(direction);
-    this.coverage.count('stream silent');
+    this.coverage.count('connection timed out');
     this.close(stream, to);
     if (this.isBlocked(to.place, from.place)) return;
     this.scheduler.schedule(this.delay(to.place, from.place), 'net close', () => this.close(stream, from));

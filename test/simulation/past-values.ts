@@ -15,7 +15,7 @@ export function checkPast(
   if (result.type !== 'found') return;
   const [change] = result.changes;
   const name = `${version.epoch}-${version.seq} of ${key}`;
-  if (change === undefined) throw new SimulationFailure('past values', `the store does not know ${name}`);
+  if (change === undefined) throw new SimulationFailure('version history', `version ${name} is missing`);
   const written = history.find(
     (call) =>
       call.key === key &&
@@ -25,5 +25,8 @@ export function checkPast(
       call.result.version.epoch === version.epoch,
   );
   if (written?.kind !== 'put' || valueText(change.value) === written.value) return;
-  throw new SimulationFailure('past values', `${name} was ${written.value}, not ${valueText(change.value)}`);
+  throw new SimulationFailure(
+    'version history',
+    `version ${name} was written as ${written.value}, but read as ${valueText(change.value)}`,
+  );
 }

@@ -2,7 +2,7 @@
 import { runBatch } from './batch.js';
 import type { SeedJob } from './batch.js';
 import { Coverage } from './coverage.js';
-import { nameOf } from './planted-bugs.js';
+import { nameOf } from './mutations.js';
 import type { SeedResult } from './run.js';
 
 export interface RunOptions {
@@ -33,7 +33,7 @@ export async function runJobs(
       calls += result.calls;
       if (result.failure === null) progress.passed += 1;
       else progress.failed += 1;
-      if (progress.failed <= failuresShownMax) tellFailure(job, result);
+      if (progress.failed <= failuresShownMax) printFailure(job, result);
       progress.step();
       return !keepGoing && progress.failed >= failuresShownMax;
     },
@@ -42,9 +42,9 @@ export async function runJobs(
   return { passed: progress.passed, failed: progress.failed, coverage };
 }
 
-function tellFailure({ bug }: SeedJob, { seed, failure }: SeedResult): void {
+function printFailure({ mutation }: SeedJob, { seed, failure }: SeedResult): void {
   if (failure === null) return;
-  const faultProfile = bug === null ? '' : ` --rule '${nameOf(bug)}' --hold`;
+  const faultProfile = mutation === null ? '' : ` --rule '${nameOf(mutation)}' --no-mutate`;
   console.log(`seed ${seed} FAILED ${failure.found}: ${failure.reason}`);
   console.log(`  replay: npm run simulate -- --seed ${seed}${faultProfile} --trace`);
 }

@@ -84,7 +84,7 @@ export class Repeats {
     }
     if (this.isRemembered(idempotencyKey, 0) || this.isNeverLate()) return false;
     this.unchecked.add(request.key);
-    this.world.coverage.count('request applied again, too late');
+    this.world.coverage.count('retry applied again after its idempotency record expired');
     return true;
   }
 

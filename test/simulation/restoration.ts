@@ -72,7 +72,7 @@ export class Restoration {
     const restoredAt = scheduler.now + random.between(0.6, 0.8) * chaosMs;
     const awayMs = random.between(500, 2_000);
     scheduler.schedule(keptAt - scheduler.now, 'instant kept', () => this.keep(restoredAt));
-    scheduler.schedule(restoredAt - scheduler.now, 'everything restored', () => {
+    scheduler.schedule(restoredAt - scheduler.now, 'whole cluster rolled back', () => {
       if (this.instant === null) return;
       this.restore(this.instant, awayMs);
       restored();
@@ -105,7 +105,7 @@ export class Restoration {
   private restore(instant: Instant, awayMs: number): void {
     const { at, disks, document, truth, lostStores, olderStores } = instant;
     const { world } = this;
-    world.coverage.count('everything restored');
+    world.coverage.count('whole cluster rolled back');
     world.note('fault', `everything goes back to ${at.toFixed(3)}`);
     for (const controller of world.controllers) controller.stop();
     for (const [index, node] of world.nodes.entries()) {

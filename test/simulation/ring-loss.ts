@@ -60,12 +60,12 @@ export class RingLoss {
       !this.world.hasDamagedTable && wiped !== keeper && (isCertain || this.random.chance(0.5));
     if (losesDisk) {
       this.nemesis.destroy(wiped, 'wipe');
-      if (wiped.run === null) coverage.count('ring document lost with a disk');
+      if (wiped.run === null) coverage.count('ring lost with a disk');
     }
     const isOlder = this.loseOrSetBack();
     // Reconfigurations attempted on a stale ring before it is detected mask the disks' earlier promises.
     if (losesDisk && (isOlder || !isCertain)) {
-      coverage.count('ring document lost with a disk that may be missed');
+      coverage.count('ring lost with a possibly required disk');
       this.nemesis.rest();
       this.world.disaster.watch(this.random.fork('person'));
     }

@@ -64,7 +64,7 @@ export class SimulatedRingStore {
 
   /** Deletes the document. */
   lose(): void {
-    this.coverage.count('ring document lost');
+    this.coverage.count('ring lost');
     this.record = null;
     this.notes = null;
     this.isSetBack = false;
@@ -87,7 +87,7 @@ export class SimulatedRingStore {
       ({ version, text }) => version < (this.record?.version ?? 0) && mayBe(parseRing(text)),
     );
     if (older.length === 0) return false;
-    this.coverage.count('ring document set back');
+    this.coverage.count('ring rolled back');
     const { text, notes } = which === 'any' ? this.random.pick(older) : present(older.at(-1));
     this.text = text;
     this.notes = notes;
@@ -206,17 +206,17 @@ export class SimulatedRingStore {
    * voters, from which the next leader selection learns of later writes. A voter with a new disk counts as
    * the same: its old disk is gone, so that selection needs all other voters.
    */
-  private checker(before: RingRecord | null, after: RingRecord): void {
+  private check(before: RingRecord | null, after: RingRecord): void {
     this.newest = after.partitions.map((record, partition) => {
       if (isLossAccepted(record)) return record;
       const newest = this.newest[partition] ?? record;
       const base = before?.partitions[partition] ?? record;
       const isUsed = before === null || record.epoch !== base.epoch;
       if (isUsed && base.epoch < newest.epoch && !hasSameWorkers(base, newest)) {
-        const what = before === null ? 'adopted' : 'built on';
+        const what = before === null ? 'recovered' : 'used as the base of a reconfiguration';
         throw new SimulationFailure(
           'ring store',
-          `partition ${partition}: epoch ${base.epoch} was ${what}, though ${newest.epoch} is the newest`,
+          `partition ${partition}: epoch ${base.epoch} was ${what}, but the latest epoch is ${newest.epoch}`,
         );
       }
       return record.epoch > newest.epoch ? record : newest;
@@ -233,10 +233,11 @@ export class SimulatedRingStore {
     const after = parseRing(text);
     const isRebuilt = this.record === null || after.version > this.record.version + 1;
     const before = isRebuilt ? null : this.record;
-    this.checker(before, after);
+    this.check(before, after);
     if (isRebuilt) this.isSetBack = false;
     const isSame = before?.version === after.version;
-    if (isSame && text !== this.text) throw new SimulationFailure('ring store', 'one version, two rings');
+    if (isSame && text !== this.text)
+      throw new SimulationFailure('ring store', 'two different rings have the same version');
     this.record = after;
     this.text = text;
     this.notes = notes;

@@ -29,7 +29,7 @@ import { World } from './world.js';
 export interface SeedOptions {
   seed: number;
   /** Applies a mutation once the cluster is up. It is reverted when the seed ends. */
-  plant?: (() => void) | undefined;
+  mutate?: (() => void) | undefined;
   /** Changes the seed's own profile. */
   adapt?: ((profile: Profile, random: Random) => void) | undefined;
   trace?: ((line: string) => void) | undefined;
@@ -52,7 +52,7 @@ const callsAfterHealing = 8;
 const idleMs = 12_000;
 
 /** Runs one seed. Calls must not overlap, because a seed replaces global timers, thresholds and rules. */
-export async function runSeed({ seed, plant, adapt, trace }: SeedOptions): Promise<SeedResult> {
+export async function runSeed({ seed, mutate, adapt, trace }: SeedOptions): Promise<SeedResult> {
   const random = new Random(seed, 'seed');
   const profile = swarmProfile(random.fork('profile'));
   (adapt ?? addVariety)(profile, random.fork('recipe'));
@@ -65,7 +65,7 @@ export async function runSeed({ seed, plant, adapt, trace }: SeedOptions): Promi
   process.on('unhandledRejection', abort);
   const restoreRuntime = installVirtualRuntime();
   try {
-    await new SeedRun(world, random, plant).run();
+    await new SeedRun(world, random, mutate).run();
   } catch (error) {
     failure = describe(error);
     if (trace !== undefined) for (const line of describeReplicas(world)) trace(line);
@@ -100,7 +100,7 @@ class SeedRun {
   constructor(
     private readonly world: World,
     private readonly random: Random,
-    private readonly plant: (() => void) | undefined,
+    private readonly mutate: (() => void) | undefined,
   ) {}
 
   async run(): Promise<void> {
@@ -110,24 +110,24 @@ class SeedRun {
     if (profile.faultless) coverage.count('run without faults');
     if (profile.controllers > 1) coverage.count('two controllers');
     world.start();
-    await this.awaitWhole('start', startBoundMs);
-    this.plant?.();
+    await this.awaitWhole('startup', startBoundMs);
+    this.mutate?.();
     await this.chaos();
     await this.probeWatchers();
     if (profile.lasting !== null) await this.workBeside(profile.lasting);
     if (profile.applications.restartsWhenIdle) await this.restartWhenIdle();
     await this.workAfterHealing();
     await this.readEverything();
-    await this.awaitWhole('end', healBoundMs);
+    await this.awaitWhole('the final recovery', healBoundMs);
     if (applications.isCheckable)
       await this.awaitTask('reading the final state', applications.workloads.readFinalState());
     applications.check();
     await this.awaitTask('stopping the watchers', applications.workloads.stopWatchers());
-    await this.awaitWhole('rights', healBoundMs, () => world.access.difference());
+    await this.awaitWhole('access policy propagation', healBoundMs, () => world.access.difference());
     await this.awaitWhole('expiry', healBoundMs, () => this.leftoverRecord());
     // A clock checkpoint can still be in flight, and it leaves no row that the previous wait would see.
     await this.awaitWhole('the last checkpoint', healBoundMs);
-    this.checker();
+    this.check();
   }
 
   /** Runs the clients under faults, and then ends the faults and waits until the cluster has recovered. */
@@ -148,7 +148,7 @@ class SeedRun {
     world.heal();
     const stopped = applications.workloads.stopWriters();
     await scheduler.advanceTo(applications.endFaults());
-    await this.awaitWhole('healing', healBoundMs);
+    await this.awaitWhole('recovery', healBoundMs);
     applications.setHealthy(true);
     await this.awaitTask('stopping the writers', stopped);
   }
@@ -158,7 +158,9 @@ class SeedRun {
     const { world } = this;
     world.applications.setHealthy(false);
     const broken = new BrokenPart(world, this.random.fork('lasting fault'), fault);
-    await this.awaitWhole(`beside a lasting fault (${fault})`, healBoundMs, () => broken.difference());
+    await this.awaitWhole(`recovery during a permanent fault (${fault})`, healBoundMs, () =>
+      broken.difference(),
+    );
     world.applications.setHealthy(true);
     world.entrances = broken.others;
     await this.workAfterHealing();
@@ -166,7 +168,7 @@ class SeedRun {
     world.entrances = world.nodes;
     world.applications.setHealthy(false);
     world.heal();
-    await this.awaitWhole('the end of the lasting fault', healBoundMs);
+    await this.awaitWhole('recovery after the permanent fault', healBoundMs);
     world.applications.setHealthy(true);
   }
 
@@ -206,15 +208,16 @@ class SeedRun {
   ): Promise<void> {
     const { scheduler } = this.world;
     const until = scheduler.now + boundMs;
-    let difference: string | undefined = 'nothing yet';
+    let difference: string | undefined = 'not checked yet';
     while (difference !== undefined) {
-      if (scheduler.now >= until) throw new SimulationFailure('not whole', `${phase}: ${difference}`);
+      if (scheduler.now >= until)
+        throw new SimulationFailure('liveness', `timed out in ${phase}: ${difference}`);
       this.world.isQuiescing = scheduler.now > until - boundMs / 2;
       await this.pass(200);
       difference = look();
     }
     this.world.isQuiescing = false;
-    if (scheduler.tracing) this.world.note('run', `whole after ${phase}`);
+    if (scheduler.tracing) this.world.note('run', `completed ${phase}`);
   }
 
   /** Advances time until a task of the applications has finished. */
@@ -244,8 +247,7 @@ class SeedRun {
     for (const client of clients) client.start(callsAfterHealing);
     while (clients.some((client) => client.busy)) await this.pass(100);
     const failed = clients.reduce((sum, client) => sum + client.failed, 0);
-    if (failed > 0)
-      throw new SimulationFailure('too little done', `${failed} calls failed after the healing`);
+    if (failed > 0) throw new SimulationFailure('availability', `${failed} calls failed after recovery`);
   }
 
   /** Reads every key once more, which exposes any lost acknowledged write. */
@@ -265,14 +267,14 @@ class SeedRun {
       reader?.read(operation, (call) => {
         unread -= 1;
         if (call.result.type === 'failed') {
-          throw new SimulationFailure('not whole', `key ${text} cannot be read after the healing`);
+          throw new SimulationFailure('liveness', `key ${text} cannot be read after recovery`);
         }
       });
     }
     while (unread > 0) await this.pass(50);
   }
 
-  private checker(): void {
+  private check(): void {
     const { world } = this;
     const { invariants, profile } = world;
     const { restoration } = world;
@@ -283,10 +285,10 @@ class SeedRun {
     const verdict = (found: string, finding: Finding) => {
       if (finding !== undefined) throw new SimulationFailure(found, finding);
     };
-    verdict('accepted loss', world.disaster.givenUp.checker(lost));
+    verdict('unsafe recovery', world.disaster.givenUp.check(lost));
     verdict('versions', checkVersions(history));
     verdict('versions', checkVersionsAcrossLives(lostCalls, history));
-    verdict('marks', checkMarks(history, world.marks.taken));
+    verdict('consistent cuts', checkMarks(history, world.marks.taken));
     verdict(
       'relaxed reads',
       checkRelaxedReads(history, (partition, version) => invariants.isCommitted(partition, version)),
@@ -300,6 +302,6 @@ class SeedRun {
         return row === undefined ? null : { version: { epoch: row.epoch, seq: row.seq }, value: row.value };
       }),
     );
-    verdict('search', checkBySearch(history, searchStepsMax, lostCalls));
+    verdict('linearizability', checkBySearch(history, searchStepsMax, lostCalls));
   }
 }

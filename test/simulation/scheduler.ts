@@ -101,7 +101,7 @@ export class Scheduler {
     this.now = next.time;
     this.executed += 1;
     if (this.executed > this.eventsMax)
-      throw new SimulationFailure('bound', `more than ${this.eventsMax} events`);
+      throw new SimulationFailure('limit', `the run exceeded ${this.eventsMax} events`);
     this.mix(next.labelHash);
     this.mixNumber(next.time);
     next.run();

@@ -63,18 +63,18 @@ export class WorkerNode {
     const run = { worker: this.id, runId: this.world.newRunId() };
     let opened = this.disk.engine.open(run);
     if (opened.status === 'foreign') {
-      this.world.coverage.count('store of another worker refused');
+      this.world.coverage.count('store of another worker rejected');
       return this.world.note(this.id, opened.reason);
     }
     if (opened.status === 'lostData') {
-      this.world.coverage.count('store put aside at start');
+      this.world.coverage.count('store quarantined at startup');
       this.world.note(this.id, `store put aside: ${opened.reason}`);
       this.world.putAside(this, opened.reason);
       opened = this.disk.engine.open(run);
     }
-    if (opened.status !== 'open') throw new Error('a new store opens');
+    if (opened.status !== 'open') throw new Error('a new local store must open');
     if (opened.store.replicas.some(({ lostLog }) => lostLog))
-      this.world.coverage.count('replica emptied at start');
+      this.world.coverage.count('corrupt log discarded at startup');
     this.starts += 1;
     this.world.observeDisk(this);
     this.run = new WorkerRun(this.world, this, run.runId, opened.store);

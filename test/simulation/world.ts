@@ -195,7 +195,7 @@ export class World {
     if (node.run !== run) return;
     node.stop('killed');
     if (word !== null) {
-      this.coverage.count('store disowned');
+      this.coverage.count('store quarantined');
       if (word === 'kept') this.keptStores.add(node.disk.engine.storeId);
       this.putAside(node, reason);
     }
@@ -206,7 +206,7 @@ export class World {
   putAside({ id, disk }: WorkerNode, reason: string): void {
     const { storeId } = disk.engine;
     if (!this.lostStores.has(storeId))
-      throw new SimulationFailure('healthy store put aside', `${storeId} of ${id}: ${reason}`);
+      throw new SimulationFailure('healthy store quarantined', `${storeId} of ${id}: ${reason}`);
     disk.engine.wipe();
   }
 
@@ -215,7 +215,7 @@ export class World {
   }
 
   controllerStopped(id: string, reason: string): void {
-    throw new SimulationFailure('controller stopped', `${id}: ${reason}`);
+    throw new SimulationFailure('controller halted', `${id}: ${reason}`);
   }
 
   /** Reports every durable write on the worker's disk to the invariant checker. */

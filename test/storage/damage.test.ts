@@ -92,7 +92,7 @@ function flipByte(file: string, at: number, mask: number): void {
 /** Outcome of opening corrupt files. In every case, the data that the local store returns must be correct. */
 type Outcome = 'whole' | 'shorter' | 'forgotten' | 'found' | 'lostData' | 'failed';
 
-function checker(folder: string): Outcome {
+function check(folder: string): Outcome {
   let log: LogFile | null = null;
   let table: TableFile | null = null;
   try {
@@ -232,7 +232,7 @@ describe.each(['main', 'wal'] as const)('corrupt files, with the latest data in 
 
   it('recovers all data from unmodified files', () => {
     restore();
-    expect(checker(folder)).toBe('whole');
+    expect(check(folder)).toBe('whole');
   });
 
   it.each(files)('never returns wrong data after a bit flip in %s', (name) => {
@@ -243,7 +243,7 @@ describe.each(['main', 'wal'] as const)('corrupt files, with the latest data in 
       restore();
       if (!existsSync(file) || statSync(file).size === 0) return;
       flipByte(file, random(statSync(file).size), 1 << random(8));
-      const outcome = checker(folder);
+      const outcome = check(folder);
       outcomes.set(outcome, (outcomes.get(outcome) ?? 0) + 1);
     }
     // Most of a file is row data, so some corruption must be detected. Other files are exempt, because a WAL
@@ -261,7 +261,7 @@ describe.each(['main', 'wal'] as const)('corrupt files, with the latest data in 
         restore();
         if (!existsSync(file) || statSync(file).size === 0) return;
         truncateSync(file, random(statSync(file).size));
-        const outcome = checker(folder);
+        const outcome = check(folder);
         // A table that is behind is rolled forward from the log. A lost log tail must be detected by the
         // peers.
         expect(name.startsWith('table') ? ['whole'] : ['whole', 'shorter', 'lostData']).toContain(outcome);

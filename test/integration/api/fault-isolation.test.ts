@@ -62,7 +62,7 @@ async function send([method, target, body]: Request, token: string): Promise<num
   );
 }
 
-function plant([owner, name]: Method, error: Error) {
+function inject([owner, name]: Method, error: Error) {
   return jest.spyOn(owner as Record<string, () => unknown>, name).mockImplementation(() => {
     throw error;
   });
@@ -76,7 +76,7 @@ async function expectTermination(): Promise<void> {
   await until(() => exitCodes.length > 0);
   expect(exitCodes[0]).toBe(1);
   expect(api.logLines[0]).toMatch(/the process fails/);
-  expect(api.logLines[0]).toMatch(/planted/);
+  expect(api.logLines[0]).toMatch(/injected/);
 }
 
 describe.each<[string, Method, Request, number]>([
@@ -93,16 +93,16 @@ describe.each<[string, Method, Request, number]>([
   ['dispatching', [KvEndpoint.prototype, 'perform'], put, 0],
 ])('in %s', (_stage, method, request, expected) => {
   it('an unexpected exception fails that request only, and is logged and counted', async () => {
-    const planted = plant(method, new TypeError('planted'));
+    const injected = inject(method, new TypeError('injected'));
     expect(await send(request, await maker.token('shop/first'))).toBe(expected);
-    planted.mockRestore();
+    injected.mockRestore();
     expect([exitCodes, await exceptionCount(), api.store.writes]).toEqual([[], 1, []]);
-    expect(api.logLines[0]).toMatch(/TypeError: planted.*unexpected exception in a request/);
+    expect(api.logLines[0]).toMatch(/TypeError: injected.*unexpected exception in a request/);
     expect([200, 201]).toContain(await send(request, await maker.token('shop/second')));
   });
 
   it('a failed assertion terminates the process', async () => {
-    plant(method, new AssertionError('planted'));
+    inject(method, new AssertionError('injected'));
     void send(request, await maker.token('shop/cart'));
     await expectTermination();
   });
@@ -124,7 +124,7 @@ describe.each(['new', 'known'])(
     ])('%s', async (_what, name, request) => {
       const token = await maker.token('shop/cart');
       if (kind === 'known') expect(await send(status, token)).toBe(200);
-      plant([api.store, name], new TypeError('planted'));
+      inject([api.store, name], new TypeError('injected'));
       void send(request, token);
       await expectTermination();
     });
@@ -140,7 +140,7 @@ it('any exception in a watch of the store terminates the process', async () => {
     positions: () => new Map(),
   };
   jest.spyOn(api.store, 'watch').mockReturnValue(watch);
-  plant([watch, 'start'], new TypeError('planted'));
+  inject([watch, 'start'], new TypeError('injected'));
   void send(['GET', '/v1/watch?key=a&wait=1'], await maker.token('shop/cart'));
   await expectTermination();
 });
@@ -151,7 +151,7 @@ it('closes a watch whose permissions cannot be rechecked after a policy change',
   await until(() => api.store.watches.length > 0);
   api.store.watches[0]?.sink.live();
   const response = await watching;
-  plant([Rights.prototype, 'lacking'], new TypeError('planted'));
+  inject([Rights.prototype, 'lacking'], new TypeError('injected'));
   gate.adopt({ mode: 'enforce', grants: [everything], issuers: [maker.known] });
   await response.text();
   expect([exitCodes, await exceptionCount(), api.store.watches[0]?.isStopped]).toEqual([[], 1, true]);
@@ -172,8 +172,8 @@ it('does not count a client that disconnects during an import', async () => {
 it('counts every exception, but does not log each one', async () => {
   const token = await maker.token('shop/cart');
   jest.spyOn(performance, 'now').mockReturnValue(0);
-  plant([SignedTokens.prototype, 'expect'], new TypeError('planted'));
+  inject([SignedTokens.prototype, 'expect'], new TypeError('injected'));
   for (let count = 0; count < 3; count += 1) expect(await send(put, token)).toBe(500);
   expect(await exceptionCount()).toBe(3);
-  expect(api.logLines.filter((line) => line.includes('planted'))).toHaveLength(1);
+  expect(api.logLines.filter((line) => line.includes('injected'))).toHaveLength(1);
 });

@@ -71,7 +71,7 @@ export function checkAcknowledgedWrites(
     const row = finalRow(call.partition, key);
     if (row === null) {
       if (value === null || maybeDeleted.has(key)) continue;
-      return `key ${key}: the acknowledged write ${versionText(version)} is gone`;
+      return `key ${key}: the acknowledged write ${versionText(version)} was lost`;
     }
     const order = compareVersions(row.version, version);
     if (order < 0) {
@@ -80,7 +80,7 @@ export function checkAcknowledgedWrites(
     if (order === 0 && row.value !== value)
       return `key ${key}: holds ${row.value} as ${versionText(version)}`;
     if (order > 0 && !calls.some((other) => other.kind === 'put' && other.value === row.value)) {
-      return `key ${key}: holds ${row.value}, which nobody wrote`;
+      return `key ${key}: holds ${row.value}, which was never written`;
     }
   }
   return undefined;

@@ -39,9 +39,9 @@ export function checkBySearch(
     // Unobserved writes with an unknown outcome are rarely needed, so search without them first.
     let found = search(stepsOf(relevant, names, false), stepsMax);
     if (found !== 'found') found = search(stepsOf(relevant, names, true), stepsMax);
-    if (found === 'none') return `key ${key}: no order of its ${relevant.length} calls explains the answers`;
+    if (found === 'none') return `key ${key}: its ${relevant.length} calls are not linearizable`;
     if (found === 'bound')
-      return `key ${key}: no order of its ${relevant.length} calls found in ${stepsMax} steps`;
+      return `key ${key}: no linearization of its ${relevant.length} calls found in ${stepsMax} steps`;
   }
   return undefined;
 }

@@ -22,7 +22,7 @@ export function checkMarks(history: readonly HistoryCall[], marks: readonly Mark
     const latest = writes.filter(isBelow).reduce<Applied | null>(later, null);
     const missing = writes.find((write) => !isBelow(write) && write.returnedAt < (latest?.invokedAt ?? 0));
     if (latest === null || missing === undefined) continue;
-    return `a mark has ${latest.name}, and lacks ${missing.name}, which was acknowledged before that began`;
+    return `a consistent cut has ${latest.name}, but lacks ${missing.name}, which was acknowledged before that write started`;
   }
   return undefined;
 }

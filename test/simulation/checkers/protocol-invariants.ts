@@ -127,15 +127,16 @@ export class ProtocolInvariants {
       const holders = everyone.filter((held) => held >= seq).length;
       if (holders < Math.floor(record.voters.length / 2) + 1) {
         fail(
-          `${name}: only ${holders} of ${record.voters.length} voters hold what is committed up to ${seq}`,
+          `${name}: only ${holders} of ${record.voters.length} voters hold the committed entries up to ${seq}`,
         );
       }
       if (starts !== undefined && epochAt(starts, seq) !== truth.committedEpochs.get(seq)) {
-        fail(`${name}: its log holds another entry at the committed position ${seq}`);
+        fail(`${name}: its log has a different entry at the committed position ${seq}`);
       }
     }
     const primaryHolds = truth.held.get(epoch)?.has(record.primary.storeId) ?? false;
-    if (!primaryHolds && epoch > 1 && truth.held.size > 0) fail(`${name}: the primary was not synced in it`);
+    if (!primaryHolds && epoch > 1 && truth.held.size > 0)
+      fail(`${name}: the primary was not synced in this epoch`);
     this.advance(partition, truth, epoch);
   }
 
@@ -169,20 +170,22 @@ export class ProtocolInvariants {
     this.stores.set(storeId, replicas);
     const before = replicas.get(partition);
     if (view === null) {
-      if (before !== undefined && before.promisedEpoch > 0) fail(`${name}: the promise was forgotten`);
+      if (before !== undefined && before.promisedEpoch > 0) fail(`${name}: the promise was lost`);
       return;
     }
     const deleted = view.syncedEpoch === 0 && view.lastSeq === 0;
     if (before !== undefined) {
       if (view.promisedEpoch < before.promisedEpoch) {
-        fail(`${name}: the promise fell from ${before.promisedEpoch} to ${view.promisedEpoch}`);
+        fail(`${name}: the promise decreased from ${before.promisedEpoch} to ${view.promisedEpoch}`);
       }
       if (view.syncedEpoch < before.syncedEpoch && !deleted) {
-        fail(`${name}: the synced epoch fell from ${before.syncedEpoch} to ${view.syncedEpoch}`);
+        fail(`${name}: the synced epoch decreased from ${before.syncedEpoch} to ${view.syncedEpoch}`);
       }
       const sameEpoch = view.syncedEpoch === before.syncedEpoch && view.syncedEpoch > 0;
       if (sameEpoch && view.lastSeq < before.lastSeq) {
-        fail(`${name}: cut from ${before.lastSeq} to ${view.lastSeq} within epoch ${view.syncedEpoch}`);
+        fail(
+          `${name}: log truncated from ${before.lastSeq} to ${view.lastSeq} within epoch ${view.syncedEpoch}`,
+        );
       }
     }
     replicas.set(partition, view);
@@ -199,7 +202,7 @@ export class ProtocolInvariants {
     const other = view.epochStarts.at(-1);
     if (one?.epoch !== other?.epoch || one?.firstSeq !== other?.firstSeq) {
       fail(
-        `${name}: epoch ${view.syncedEpoch} has two beginnings: ${one?.epoch}/${one?.firstSeq} and ${other?.epoch}/${other?.firstSeq}`,
+        `${name}: epoch ${view.syncedEpoch} has two start positions: ${one?.epoch}/${one?.firstSeq} and ${other?.epoch}/${other?.firstSeq}`,
       );
     }
   }
@@ -285,12 +288,12 @@ export class ProtocolInvariants {
     if (belief.syncedEpoch < truth.begunAt) return;
     if (belief.commitSeq > truth.committedSeq) {
       fail(
-        `partition ${belief.partition} of ${run.id}: believes ${belief.commitSeq} committed, but only ${truth.committedSeq} is`,
+        `partition ${belief.partition} of ${run.id}: commit position is ${belief.commitSeq}, but only ${truth.committedSeq} is committed`,
       );
     }
     if (belief.appliedSeq > belief.commitSeq) {
       fail(
-        `partition ${belief.partition} of ${run.id}: applied ${belief.appliedSeq} beyond ${belief.commitSeq}`,
+        `partition ${belief.partition} of ${run.id}: applied ${belief.appliedSeq} beyond the commit position ${belief.commitSeq}`,
       );
     }
     if (belief.servingEpoch > 0) this.serves(run, belief, truth);
@@ -311,7 +314,7 @@ export class ProtocolInvariants {
       fail(`partition ${partition} of ${run.id}: serves in an epoch that is not in the ring`);
     if (primary.id !== run.id || primary.storeId !== run.storeId || primary.bootCount !== run.bootCount) {
       fail(
-        `partition ${partition} of ${run.id}: serves in epoch ${servingEpoch}, which names another primary`,
+        `partition ${partition} of ${run.id}: serves in epoch ${servingEpoch}, which has a different primary`,
       );
     }
     if (belief.promisedEpoch > servingEpoch)

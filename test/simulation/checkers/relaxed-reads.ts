@@ -33,7 +33,7 @@ function checkSeen(
   if (result.type !== 'found') return undefined;
   const text = versionText(result.version);
   const tries = writes.filter((write) => write.kind === 'put' && write.value === result.value);
-  if (tries.length === 0) return `read ${call.id} saw a value that nobody wrote: ${result.value}`;
+  if (tries.length === 0) return `read ${call.id} saw a value that was never written: ${result.value}`;
   if (tries.every((write) => write.invokedAt > call.returnedAt))
     return `read ${call.id} saw ${text} before it was written`;
   if (!isCommitted(call.partition, result.version))

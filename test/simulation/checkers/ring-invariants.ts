@@ -8,7 +8,7 @@ export function checkRingChange(before: RingRecord | null, after: RingRecord): F
     if (after.version !== before.version + 1)
       return `ring version went from ${before.version} to ${after.version}`;
     if (after.epochCounter < before.epochCounter) {
-      return `epoch counter fell from ${before.epochCounter} to ${after.epochCounter}`;
+      return `epoch counter decreased from ${before.epochCounter} to ${after.epochCounter}`;
     }
     if (after.partitions.length !== before.partitions.length) return 'the number of partitions changed';
   }
@@ -26,7 +26,7 @@ function checkRecord(record: PartitionRecord, ring: RingRecord): Finding {
   if (record.epoch > record.attempt) return `epoch ${record.epoch} is above the attempt ${record.attempt}`;
   if (record.epoch > 0 && !hasIdentity(record.voters, record.primary)) return 'the primary is not a voter';
   const stores = [...record.voters, ...record.learners].map(({ id, storeId }) => `${id}/${storeId}`);
-  if (new Set(stores).size !== stores.length) return `a store is named twice: ${stores.join()}`;
+  if (new Set(stores).size !== stores.length) return `a local store is listed twice: ${stores.join()}`;
   const voters = record.voters.map(({ id }) => id);
   if (new Set(voters).size !== voters.length) return `a worker has two votes: ${voters.join()}`;
   return undefined;
@@ -39,14 +39,14 @@ function checkChange(
 ): Finding {
   if (before === undefined) return undefined;
   if (isLossAccepted(after) && after.attempt === before.attempt) return undefined;
-  if (after.epoch < before.epoch) return `epoch fell from ${before.epoch} to ${after.epoch}`;
-  if (after.attempt < before.attempt) return `attempt fell from ${before.attempt} to ${after.attempt}`;
+  if (after.epoch < before.epoch) return `epoch decreased from ${before.epoch} to ${after.epoch}`;
+  if (after.attempt < before.attempt) return `attempt decreased from ${before.attempt} to ${after.attempt}`;
   if (after.attempt !== before.attempt && after.attempt <= counterBefore) {
     return `attempt ${after.attempt} was allocated before`;
   }
   if (after.epoch !== before.epoch) {
     if (after.epoch !== before.attempt)
-      return `epoch ${after.epoch} committed over the attempt ${before.attempt}`;
+      return `epoch ${after.epoch} was committed while epoch ${before.attempt} was pending`;
     return undefined;
   }
   // Epoch 0 is not a configuration; it only lists the intended initial replicas.

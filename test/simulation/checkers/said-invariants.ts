@@ -13,13 +13,15 @@ export function checkSaidToPeer(worker: string, message: PeerMessage, logView: L
   if (message.type === 'ack') {
     const lastSeq = logView(message.partition)?.lastSeq ?? 0;
     if (message.durableSeq <= lastSeq) return;
-    fail(`partition ${message.partition} of ${worker}: acknowledged ${message.durableSeq}, holds ${lastSeq}`);
+    fail(
+      `partition ${message.partition} of ${worker}: acknowledged ${message.durableSeq}, but its log ends at ${lastSeq}`,
+    );
   }
   if (message.type === 'report') {
     const promised = logView(message.partition)?.promisedEpoch ?? 0;
     if (promised >= message.epoch) return;
     fail(
-      `partition ${message.partition} of ${worker}: reported to the leader of ${message.epoch}, promised ${promised}`,
+      `partition ${message.partition} of ${worker}: reported to the leader of epoch ${message.epoch}, but promised only ${promised}`,
     );
   }
 }
@@ -35,16 +37,16 @@ export function checkSaidToController(
 ): void {
   if (report.type !== 'fenced') return;
   if (report.refused === '' && isStale(report.requestId))
-    fail(`${worker} obeyed a fence based on an older ring`);
+    fail(`${worker} accepted a fence based on an outdated ring`);
   for (const item of report.items) {
     if (item.promisedEpoch !== report.epoch) continue;
     const view = logView(item.partition);
-    const name = `partition ${item.partition} of ${worker}: answered the fence of ${report.epoch}`;
+    const name = `partition ${item.partition} of ${worker}: responded to the fence of epoch ${report.epoch}`;
     if ((view?.promisedEpoch ?? 0) < report.epoch) fail(`${name} before its promise was durable`);
     // Once the replica is synced in the fence's epoch, its log grows again.
     if (item.syncedEpoch === report.epoch || view?.syncedEpoch !== item.syncedEpoch) continue;
     if (view.lastSeq !== item.lastSeq) {
-      fail(`${name} with ${item.lastSeq}, holds ${view.lastSeq}`);
+      fail(`${name} with position ${item.lastSeq}, but its log ends at ${view.lastSeq}`);
     }
   }
 }

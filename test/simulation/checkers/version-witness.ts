@@ -25,7 +25,7 @@ interface KnownWrite {
 export function checkVersions(history: readonly HistoryCall[]): Finding {
   for (const [key, calls] of byKey(history)) {
     const merged = mergeTries(calls);
-    const finding = merged.finding ?? new KeyChecker(merged.calls).checker();
+    const finding = merged.finding ?? new KeyChecker(merged.calls).check();
     if (finding !== undefined) return `key ${key}: ${finding}`;
   }
   return undefined;
@@ -46,7 +46,7 @@ class KeyChecker {
     }
   }
 
-  checker(): Finding {
+  check(): Finding {
     return this.collectWrites() ?? this.checkValues() ?? this.checkTime() ?? this.checkStates();
   }
 
@@ -59,7 +59,7 @@ class KeyChecker {
       if (call.kind === 'read' || call.result.type !== 'applied') continue;
       const { version } = call.result;
       const text = versionText(version);
-      if (known.has(text)) return `version ${text} was given to two writes`;
+      if (known.has(text)) return `version ${text} was assigned to two writes`;
       known.set(text, { version, value: call.kind === 'put' ? call.value : null, call });
     }
     for (const call of this.calls) {
@@ -67,7 +67,7 @@ class KeyChecker {
       const { version, value } = call.result;
       const text = versionText(version);
       const writer = byValue.get(value);
-      if (writer === undefined) return `read ${call.id} saw a value that nobody wrote: ${value}`;
+      if (writer === undefined) return `read ${call.id} saw a value that was never written: ${value}`;
       if (writer.result.type === 'notApplied') return `read ${call.id} saw ${value}, which was not applied`;
       if (writer.result.type === 'preconditionFailed')
         return `read ${call.id} saw ${value}, whose precondition failed`;
@@ -131,7 +131,7 @@ class KeyChecker {
     switch (result.type) {
       case 'applied': {
         if (compareVersions(result.version, least) > 0) return result.version;
-        return `write ${call.id} became ${versionText(result.version)} after ${versionText(least)} was answered`;
+        return `write ${call.id} became ${versionText(result.version)} after ${versionText(least)} had been returned`;
       }
       case 'found':
         return this.positionOfSeen(call, result.version, least);
@@ -149,7 +149,7 @@ class KeyChecker {
   private positionOfSeen(call: HistoryCall, version: Version, least: Version): Version | string {
     const text = versionText(version);
     if (compareVersions(version, least) < 0) {
-      return `call ${call.id} saw ${text} after ${versionText(least)} was answered`;
+      return `call ${call.id} saw ${text} after ${versionText(least)} had been returned`;
     }
     const writer = this.byVersion.get(text)?.call ?? null;
     if (writer !== null && writer.invokedAt > call.returnedAt) {
@@ -165,7 +165,7 @@ class KeyChecker {
     if ((before?.value ?? null) === null) return least;
     const next = this.writes.slice(at).find((write) => write.value === null);
     if (next === undefined)
-      return `call ${call.id} saw the key absent after ${versionText(least)} was answered`;
+      return `call ${call.id} saw the key absent after ${versionText(least)} had been returned`;
     if (next.call !== null && next.call.invokedAt > call.returnedAt) {
       return `call ${call.id} saw the key absent before it was deleted`;
     }
@@ -195,10 +195,10 @@ class KeyChecker {
       // Otherwise a write with an unknown outcome may directly precede this one.
       if (this.firstUnknownAt > call.returnedAt) {
         if (call.kind === 'put' && call.result.created === !wasAbsent) {
-          return `write ${call.id} says ${wasAbsent ? 'replaced' : 'created'} after ${versionText(current)}`;
+          return `write ${call.id} reported ${wasAbsent ? 'replaced' : 'created'} after ${versionText(current)}`;
         }
         if (!preconditionMatches(call.precondition, current)) {
-          return `write ${call.id} was applied against its precondition, after ${versionText(current)}`;
+          return `write ${call.id} was applied although its precondition fails for ${versionText(current)}`;
         }
       }
     }
@@ -210,7 +210,7 @@ class KeyChecker {
       }
       const seen = current === null ? undefined : this.byVersion.get(versionText(current));
       if (call.kind === 'put' && seen?.value === call.value) {
-        return `request ${call.id} failed because its own first try had been applied`;
+        return `request ${call.id} failed because its own first attempt had been applied`;
       }
       if (seen?.value === null) return `write ${call.id} saw the version of a delete`;
     }

@@ -23,7 +23,7 @@ export function checkVersionsAcrossLives(
     if (seen === null) continue;
     const before = told.get(placeOf(call, seen.version));
     if (before === undefined || before === seen.what) continue;
-    return `version ${versionText(seen.version)} was ${before} and is ${seen.what}, after everything was restored`;
+    return `version ${versionText(seen.version)} was ${before} and is ${seen.what} after a full restore`;
   }
   return undefined;
 }
@@ -36,6 +36,6 @@ function seenOf(call: HistoryCall): { version: Version; what: string } | null {
   const { key, result } = call;
   if (result.type === 'found') return { version: result.version, what: `${key}=${result.value}` };
   if (result.type !== 'applied' || call.kind === 'read') return null;
-  const what = call.kind === 'put' ? `${key}=${call.value}` : `the removal of ${key} by call ${call.id}`;
+  const what = call.kind === 'put' ? `${key}=${call.value}` : `the deletion of ${key} by call ${call.id}`;
   return { version: result.version, what };
 }

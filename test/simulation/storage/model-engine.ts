@@ -147,7 +147,7 @@ export class ModelEngine implements StorageEngine {
 
   readCopy(handle: number, bytesMax: number): { rows: Uint8Array; last: boolean } {
     const copy = this.copies.get(handle);
-    if (copy === undefined) throw new AssertionError('a copy that is read is open');
+    if (copy === undefined) throw new AssertionError('a snapshot must be open to be read');
     const packed = packContents(copy, copy.next, bytesMax);
     copy.next = packed.next;
     return { rows: packed.rows, last: packed.last };

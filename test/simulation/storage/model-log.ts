@@ -169,7 +169,7 @@ export class ModelLog implements LogTransaction {
 
   private entriesOf(replica: LogReplica): Map<number, Entry> {
     const stored = this.stored.get(replica.partition);
-    if (stored === undefined) throw new Error('a replica that is changed is stored');
+    if (stored === undefined) throw new Error('a replica must exist to be modified');
     return stored.entries;
   }
 }

@@ -102,7 +102,7 @@ export class ShippingEngine implements StorageEngine {
 
   apply(batches: { partition: number; entries: readonly Entry[] }[], dataFormat: number): void {
     this.unsynced = true;
-    assert(this.openTable().apply(batches, dataFormat) === 'applied', 'a database in memory has room');
+    assert(this.openTable().apply(batches, dataFormat) === 'applied', 'an in-memory database cannot be full');
   }
 
   checkpoint(): AppliedPosition[] {
@@ -120,7 +120,7 @@ export class ShippingEngine implements StorageEngine {
 
   readCopy(handle: number, bytesMax: number): { rows: Uint8Array; last: boolean } {
     const copy = this.copies.get(handle);
-    assert(copy !== undefined, 'a copy that is read is open');
+    assert(copy !== undefined, 'a snapshot must be open to be read');
     return copy.read(bytesMax);
   }
 
@@ -132,7 +132,7 @@ export class ShippingEngine implements StorageEngine {
   stage(partition: number, chunk: StagedChunk): 'staged' | 'malformed' {
     this.unsynced = true;
     const outcome = this.openTable().stage(partition, chunk);
-    assert(outcome !== 'full', 'a database in memory has room');
+    assert(outcome !== 'full', 'an in-memory database cannot be full');
     if (chunk.last) this.markSynced();
     return outcome;
   }

@@ -80,7 +80,7 @@ export class SimulatedDisk {
   }
 
   private takes(what: 'rows' | 'commands', fits: boolean | undefined): boolean {
-    if (fits === false) this.coverage.count(`no room for ${what}`);
+    if (fits === false) this.coverage.count(`no space for ${what}`);
     return !this.full && fits !== false;
   }
 

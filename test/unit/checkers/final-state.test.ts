@@ -23,7 +23,7 @@ function replica(worker: string, changes: Partial<FinalReplica> = {}): FinalRepl
   };
 }
 
-function checker(...replicas: FinalReplica[]) {
+function check(...replicas: FinalReplica[]) {
   return checkEqualReplicas([{ partition: 0, replicas }]);
 }
 
@@ -31,35 +31,33 @@ describe('the replica equality checker', () => {
   it('accepts equal replicas, even if one retains more of the log', () => {
     const longer = replica('w2');
     longer.log.baseSeq = 0;
-    expect(checker(replica('w1'), longer, replica('w3'))).toBeUndefined();
+    expect(check(replica('w1'), longer, replica('w3'))).toBeUndefined();
   });
 
   it('finds a partition without replicas', () => {
-    expect(checker()).toMatch(/no replicas/);
+    expect(check()).toMatch(/no replicas/);
   });
 
   it('finds logs that end at different positions', () => {
     const shorter = replica('w2');
     shorter.log.lastSeq = 2;
-    expect(checker(replica('w1'), shorter)).toMatch(/end at 3 and 2/);
+    expect(check(replica('w1'), shorter)).toMatch(/end at 3 and 2/);
   });
 
   it('finds a different entry', () => {
-    expect(checker(replica('w1'), replica('w2', { entryAt: (seq) => `other ${seq}` }))).toMatch(
-      /differ at 2/,
-    );
+    expect(check(replica('w1'), replica('w2', { entryAt: (seq) => `other ${seq}` }))).toMatch(/differ at 2/);
   });
 
   it('finds tables at different applied positions', () => {
     const behind = replica('w2', { table: { appliedSeq: 2, rows: replica('w2').table.rows } });
-    expect(checker(replica('w1'), behind)).toMatch(/tables of w1 and w2 are at 3 and 2/);
+    expect(check(replica('w1'), behind)).toMatch(/tables of w1 and w2 are at 3 and 2/);
   });
 
   it('finds a row that is missing, different or corrupt', () => {
     const rows = (value: string, corrupt: boolean) => new Map([['k', { epoch: 1, seq: 3, value, corrupt }]]);
     for (const wrong of [new Map<never, never>(), rows('b', false), rows('a', true)]) {
       const other = replica('w2', { table: { appliedSeq: 3, rows: wrong } });
-      expect(checker(replica('w1'), other)).toMatch(/differ in k/);
+      expect(check(replica('w1'), other)).toMatch(/differ in k/);
     }
   });
 });
@@ -74,10 +72,10 @@ describe('the acknowledged write checker', () => {
   });
 
   it('finds a row that is missing, outdated, changed, or was never written', () => {
-    expect(checkAcknowledgedWrites(calls, () => null)).toMatch(/is gone/);
+    expect(checkAcknowledgedWrites(calls, () => null)).toMatch(/was lost/);
     expect(checkAcknowledgedWrites(calls, row(1, 'a'))).toMatch(/older than the acknowledged/);
     expect(checkAcknowledgedWrites(calls, row(2, 'x'))).toMatch(/holds x/);
-    expect(checkAcknowledgedWrites(calls, row(9, 'x'))).toMatch(/nobody wrote/);
+    expect(checkAcknowledgedWrites(calls, row(9, 'x'))).toMatch(/never written/);
   });
 
   it('accepts an absent row only after a delete', () => {
@@ -118,7 +116,7 @@ describe('the relaxed read checker', () => {
   });
 
   it('finds values that were never written or not yet written', () => {
-    expect(checkRelaxedReads(history(relaxed(read(0, 1, ['z', at(1)]), null)), all)).toMatch(/nobody wrote/);
+    expect(checkRelaxedReads(history(relaxed(read(0, 1, ['z', at(1)]), null)), all)).toMatch(/never written/);
     const early = relaxed(read(0, 1, ['a', at(1)]), null);
     expect(checkRelaxedReads(history(early, put(2, 3, 'a', at(1))), all)).toMatch(/before it was written/);
   });

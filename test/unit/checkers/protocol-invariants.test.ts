@@ -101,12 +101,12 @@ describe('the protocol invariant checker', () => {
   const findings: [string, RegExp, (checker: ProtocolInvariants) => void][] = [
     [
       'a commit position that no majority holds',
-      /believes 3 committed/,
+      /commit position is 3/,
       (checker) => checker.believed(run, { ...belief, commitSeq: 3 }),
     ],
     [
       'more applied than committed',
-      /applied 2 beyond 1/,
+      /applied 2 beyond the commit position 1/,
       (checker) => checker.believed(run, { ...belief, commitSeq: 1 }),
     ],
     [
@@ -126,17 +126,13 @@ describe('the protocol invariant checker', () => {
     ],
     [
       'a promise that decreases',
-      /promise fell/,
+      /promise decreased/,
       (checker) => checker.logWritten('store-w1', 0, view(1, 2, { promisedEpoch: 0 }), []),
     ],
-    [
-      'a promise that is lost',
-      /promise was forgotten/,
-      (checker) => checker.logWritten('store-w1', 0, null, []),
-    ],
+    ['a promise that is lost', /promise was lost/, (checker) => checker.logWritten('store-w1', 0, null, [])],
     [
       'a synced epoch that decreases',
-      /synced epoch fell/,
+      /synced epoch decreased/,
       (checker) => {
         checker.logWritten('store-w3', 0, view(2, 2), []);
         checker.logWritten('store-w3', 0, view(1, 2, { promisedEpoch: 2 }), []);
@@ -144,12 +140,12 @@ describe('the protocol invariant checker', () => {
     ],
     [
       'a truncation within the synced epoch',
-      /cut from 2 to 1/,
+      /truncated from 2 to 1/,
       (checker) => checker.logWritten('store-w1', 0, view(1, 1), []),
     ],
     [
       'two start positions for one epoch',
-      /two beginnings/,
+      /two start positions/,
       (checker) => {
         checker.logWritten('store-w2', 0, view(2, 2), []);
         checker.logWritten('store-w3', 0, view(2, 2, { epochStarts: [{ epoch: 2, firstSeq: 1 }] }), []);
@@ -167,7 +163,7 @@ describe('the protocol invariant checker', () => {
     ],
     [
       'serving under another boot count',
-      /names another primary/,
+      /has a different primary/,
       (checker) => checker.believed({ ...run, bootCount: 2 }, belief),
     ],
     [
@@ -190,7 +186,7 @@ describe('the protocol invariant checker', () => {
     ],
     [
       'a configuration that overwrites a committed entry',
-      /another entry/,
+      /a different entry/,
       (checker) => {
         checker.ringSwapped(ring(2, record(1, 1)), ring(3, record(1, 2)));
         const epochStarts = [
@@ -209,12 +205,12 @@ describe('the protocol invariant checker', () => {
     ],
     [
       'an epoch that decreases',
-      /epoch fell/,
+      /epoch decreased/,
       (checker) => checker.ringSwapped(ring(2, record(2, 2)), ring(3, record(1, 2))),
     ],
     [
       'an epoch confirmed despite a newer pending reconfiguration',
-      /committed over the attempt/,
+      /committed while epoch \d+ was pending/,
       (checker) => checker.ringSwapped(ring(2, record(1, 3)), ring(3, record(2, 3))),
     ],
     [
@@ -228,7 +224,7 @@ describe('the protocol invariant checker', () => {
     ],
     [
       'an epoch counter that decreases',
-      /counter fell/,
+      /counter decreased/,
       (checker) => checker.ringSwapped({ ...ring(2, record(1, 1)), epochCounter: 5 }, ring(3, record(1, 1))),
     ],
     [

@@ -291,7 +291,7 @@ export class FakeCluster {
     }
     const current = this.document === null ? null : String(this.revision);
     if (expected !== current) return { status: 'conflict' };
-    this.checker(record);
+    this.check(record);
     this.document = structuredClone(record);
     this.revision += 1;
     if (fate === 'doneUnanswered') return { status: 'unknown', reason: 'no answer' };
@@ -306,7 +306,7 @@ export class FakeCluster {
    * Checks the invariants of a new ring: epochs never decrease, and a majority of each new configuration is
    * in sync and has all acknowledged writes.
    */
-  private checker(next: RingRecord): void {
+  private check(next: RingRecord): void {
     next.partitions.forEach((record, partition) => {
       const before = this.document?.partitions[partition];
       if (record.epoch === (before?.epoch ?? 0)) return;

@@ -1,5 +1,5 @@
 /**
- * Checks that the history checkers for the real client detect reintroduced bugs. `--planted-bugs` covers all
+ * Checks that the history checkers for the real client detect reintroduced bugs. `--mutations` covers all
  * mutations.
  */
 import { expect, it } from '@jest/globals';
@@ -21,14 +21,14 @@ it.each<[MutationName, RegExp]>([
 ])(
   'detects the mutation %s',
   async (rule, checker) => {
-    const bug = { rule, place: null };
+    const mutation = { rule, place: null };
     let [seed, found] = [0, ''];
     while (found === '' && seed < seedsMax) {
       seed += 1;
-      found = (await runJob({ seed, bug, planted: true })).failure?.found ?? '';
+      found = (await runJob({ seed, mutation, isApplied: true })).failure?.found ?? '';
     }
     expect(found).toMatch(checker);
-    expect((await runJob({ seed, bug, planted: false })).failure).toBeNull();
+    expect((await runJob({ seed, mutation, isApplied: false })).failure).toBeNull();
   },
   300_000,
 );

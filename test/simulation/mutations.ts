@@ -10,26 +10,29 @@ import { asksAt, findPlaces } from './places.js';
 import { faultProfileFor } from './fault-profiles.js';
 import type { FaultProfile, MutationName } from './fault-parts.js';
 
-export interface PlantedBug {
+export interface Mutation {
   rule: MutationName;
   /** The site at which the rule is disabled; null for all sites. */
   place: Place | null;
 }
 
-export function findPlantedBugs(): PlantedBug[] {
-  const places = findPlaces();
-  const inServer = (Object.keys(ruleTexts) as RuleName[]).flatMap((rule): PlantedBug[] => {
+/** The call sites, cached because finding them reads every compiled file. */
+let cachedPlaces: Place[] | undefined;
+
+export function findMutations(): Mutation[] {
+  const places = (cachedPlaces ??= findPlaces());
+  const inServer = (Object.keys(ruleTexts) as RuleName[]).flatMap((rule): Mutation[] => {
     const own = places.filter((place) => place.rule === rule).map((place) => ({ rule, place }));
     return own.length === 1 ? own : [{ rule, place: null }, ...own];
   });
   return [...inServer, ...clientMutations.map((rule) => ({ rule, place: null }))];
 }
 
-export function nameOf({ rule, place }: PlantedBug): string {
+export function nameOf({ rule, place }: Mutation): string {
   return `${rule} ${place === null ? 'everywhere' : `in ${place.name}`}`;
 }
 
-export function plant({ rule, place }: PlantedBug): void {
+export function applyMutation({ rule, place }: Mutation): void {
   if (isClientMutation(rule)) mutateClient(rule);
   else if (place === null) breakRule(rule);
   else breakRule(rule, asksAt(place));
@@ -38,7 +41,7 @@ export function plant({ rule, place }: PlantedBug): void {
 /**
  * Returns the fault profile of a mutation. Sites in `node/storage/` require the production storage engine.
  */
-export function faultProfileOf({ rule, place }: PlantedBug): FaultProfile {
+export function faultProfileOf({ rule, place }: Mutation): FaultProfile {
   const faultProfile = faultProfileFor(rule);
   if (place?.name.startsWith('node/storage/') !== true) return faultProfile;
   return (profile, random) => {

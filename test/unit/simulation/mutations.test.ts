@@ -3,8 +3,8 @@ import { describe, expect, it } from '@jest/globals';
 import { ruleTexts } from '../../../core/rules.js';
 import { clientMutations } from '../../simulation/applications/client-mutations.js';
 import { placesIn } from '../../simulation/places.js';
-import { findPlantedBugs, nameOf } from '../../simulation/planted-bugs.js';
-import { isWhole, shareOfDay } from '../../simulation/bug-search.js';
+import { findMutations, nameOf } from '../../simulation/mutations.js';
+import { disablesEverywhere, seedOrder } from '../../simulation/mutation-search.js';
 
 const text = `
 /** Asks holds("ack-after-durable"), but only in words. */
@@ -34,19 +34,21 @@ describe('mutations', () => {
   });
 
   it('exist for every safety rule and have unique names', () => {
-    const bugs = findPlantedBugs();
-    expect(new Set(bugs.map(({ rule }) => rule)).size).toBe(mutationNames.length);
+    const mutations = findMutations();
+    expect(new Set(mutations.map(({ rule }) => rule)).size).toBe(mutationNames.length);
     expect(
-      bugs.filter(
+      mutations.filter(
         ({ rule, place }) =>
-          rule in ruleTexts && place === null && !bugs.some((bug) => bug.rule === rule && bug.place !== null),
+          rule in ruleTexts &&
+          place === null &&
+          !mutations.some((mutation) => mutation.rule === rule && mutation.place !== null),
       ),
     ).toEqual([]);
-    expect(new Set(bugs.map(nameOf)).size).toBe(bugs.length);
+    expect(new Set(mutations.map(nameOf)).size).toBe(mutations.length);
   });
 
   it('include exactly one per rule that disables it everywhere', () => {
-    const rules = findPlantedBugs().filter(isWhole);
+    const rules = findMutations().filter(disablesEverywhere);
     expect(rules.map(({ rule }) => rule)).toEqual(mutationNames);
   });
 
@@ -54,12 +56,12 @@ describe('mutations', () => {
     // A mutation is identified by its position in the transpiled code, so this runs outside Jest.
     const moduleUrl = (name: string) => JSON.stringify(new URL(name, import.meta.url).href);
     const code = `
-      import { findPlantedBugs, nameOf, plant } from ${moduleUrl('../../simulation/planted-bugs.js')};
+      import { findMutations, nameOf, applyMutation } from ${moduleUrl('../../simulation/mutations.js')};
       import { runSeed } from ${moduleUrl('../../simulation/run.js')};
       const found = [];
-      for (const bug of findPlantedBugs().filter(({ rule }) => rule === 'ack-after-durable')) {
-        const { failure } = await runSeed({ seed: 1, plant: () => plant(bug) });
-        found.push([nameOf(bug), failure?.found ?? null]);
+      for (const mutation of findMutations().filter(({ rule }) => rule === 'ack-after-durable')) {
+        const { failure } = await runSeed({ seed: 1, mutate: () => applyMutation(mutation) });
+        found.push([nameOf(mutation), failure?.found ?? null]);
       }
       console.log(JSON.stringify(found));`;
     const found: unknown = JSON.parse(
@@ -72,10 +74,9 @@ describe('mutations', () => {
     ]);
   });
 
-  it('are each run exactly once over a full cycle of daily shards', () => {
-    const bugs = findPlantedBugs();
-    const tried = Array.from({ length: 12 }, (_, day) => shareOfDay(bugs, 12, 20_000 + day)).flat();
-    expect(new Set(tried)).toEqual(new Set(bugs));
-    expect(tried).toHaveLength(bugs.length);
+  it('are searched from the recorded seed, and then through every other seed', () => {
+    expect(seedOrder(undefined, 3)).toEqual([1, 2, 3]);
+    expect(seedOrder(2, 3)).toEqual([2, 1, 3]);
+    expect(seedOrder(70, 2)).toEqual([70, 1, 2]);
   });
 });

@@ -1,0 +1,169 @@
+/**
+ * Mutation testing: runs seeds with the fault profile of a disabled safety rule until a check detects the
+ * mutation. A failing seed counts only if it passes with the same faults and all rules enabled.
+ */
+import { readFileSync, writeFileSync } from 'node:fs';
+import path from 'node:path';
+import type { SeedJob } from './batch.js';
+import { runBatch } from './batch.js';
+import type { MutationName } from './fault-parts.js';
+import { findMutations } from './mutations.js';
+import type { Mutation } from './mutations.js';
+import type { SeedResult } from './run.js';
+
+/** Maps each rule to a seed that detected its mutation. This is the source file, not a copy in `dist/`. */
+const seedsFile = path.resolve(import.meta.dirname, '../../../test/simulation/mutation-seeds.json');
+
+export const searchSeedsMax = 2_000;
+/**
+ * Seed limit when a rule is disabled at only one of several sites, where the others usually mask the
+ * mutation.
+ */
+const placeSeedsMax = 40;
+
+/** Rules whose mutation the simulation cannot reach or observe, mapped to the test that covers them. */
+const coveredElsewhere: Partial<Record<MutationName, string>> = {
+  'peer-matches-deployment': 'unit/protocol/run-id',
+  'addresses-match-deployment': 'integration/launcher/folders',
+  'format-guard-before-entry': 'storage/new-formats',
+  'format-gate-needs-all-workers': 'unit/control/format-gate',
+  'placement-needs-format-support': 'unit/control/format-gate',
+  // Under tolerated faults, a reported position is never overwritten.
+  'position-matches-epoch': 'unit/replication/change-reads',
+  'quarantine-retained': 'unit/control/plan-store-requests',
+  // This rule only shortens the window in which a read lease is wrong; it does not eliminate it.
+  'clock-lag-drops-leases': 'unit/replication/clock-comparison',
+  // The controller never sends a command that this rule forbids.
+  'delete-at-promise': 'storage/log-file',
+  // Only one in thousands of seeds detects these.
+  'divergence-two-sided': 'unit/replication/divergence',
+  'leader-has-known-commits': 'unit/control/choice',
+  // Redundant with the comparison of run lists, which detects a stale disk first.
+  'boot-count-not-reused': 'unit/control/choice',
+  // Under tolerated faults, other replicas always hold the data that these rules protect.
+  'store-matches-worker': 'storage/store-owner',
+  'discard-needs-quorum': 'unit/control/plan-store-requests',
+  'committed-never-truncated': 'unit/replication/whose-store',
+  'delete-needs-command': 'unit/replication/whose-store',
+  // A primary is rarely deposed in the milliseconds that a consistent cut takes.
+  'cut-needs-lease': 'unit/replication/write-hold',
+  // The controller never sends a restore command to a worker that holds data.
+  'restore-needs-empty-store': 'unit/replication/restore-into-data',
+  // The simulation does not write backups.
+  'history-committed-only': 'unit/replication/change-reads',
+  'backup-without-gaps': 'storage/backup-files',
+  'manifest-after-files': 'unit/backup/backup-run',
+  'directory-per-incarnation': 'unit/backup/names',
+  'retention-counts-successful': 'unit/backup/retention',
+  'retention-counts-past': 'unit/backup/retention',
+  'latest-backup-retained': 'unit/backup/retention',
+  'files-outlive-manifest': 'unit/backup/retention',
+  'replay-without-gaps': 'unit/backup/restorable',
+  'base-backup-retained': 'unit/backup/retention',
+  'key-restore-is-conditional': 'unit/backup/compared-rows',
+  'expired-keys-not-restored': 'unit/backup/returned-rows',
+};
+
+/** Returns the reason why the simulation skips this mutation, or null if it tests it. */
+export function skipReason(mutation: Mutation): string | null {
+  const coveredBy = coveredElsewhere[mutation.rule];
+  return coveredBy === undefined ? null : `covered by test/${coveredBy}`;
+}
+
+/** Returns whether the mutation disables its rule at every enforcement site. */
+export function disablesEverywhere({ place, rule }: Mutation): boolean {
+  return place === null || findMutations().filter((mutation) => mutation.rule === rule).length === 1;
+}
+
+export interface SearchOutcome {
+  mutation: Mutation;
+  /** The seed that detected the mutation and the check that failed; null if no seed did. */
+  detection: { seed: number; found: string; reason: string } | null;
+  /** Seeds that also failed without the mutation, which indicates a bug in the fault profile or the product. */
+  controlFailures: number[];
+}
+
+function recordedSeeds(): Partial<Record<MutationName, number>> {
+  return JSON.parse(readFileSync(seedsFile, 'utf8')) as Partial<Record<MutationName, number>>;
+}
+
+/** Saves the seed that detected a mutation, so that later searches try it first. */
+export function recordSeed({ mutation, detection }: SearchOutcome): void {
+  if (detection === null || !disablesEverywhere(mutation)) return;
+  const seeds = { ...recordedSeeds(), [mutation.rule]: detection.seed };
+  const rules = findMutations().map(({ rule }) => rule);
+  writeFileSync(seedsFile, `${JSON.stringify(seeds, rules, 2)}\n`);
+}
+
+/** Returns the seeds to try: the recorded one first, and then 1 to `seedsMax`. Exported for its test. */
+export function seedOrder(recorded: number | undefined, seedsMax: number): number[] {
+  const seeds = Array.from({ length: seedsMax }, (_, index) => index + 1);
+  return [...new Set(recorded === undefined ? seeds : [recorded, ...seeds])];
+}
+
+/** The search for one mutation. It runs one job at a time, so its outcome does not depend on thread timing. */
+class MutationSearch {
+  readonly outcome: SearchOutcome;
+  private isRunning = false;
+  /** A failure with the mutation, which counts once the same seed has passed without it. */
+  private candidate: SearchOutcome['detection'] = null;
+
+  constructor(
+    mutation: Mutation,
+    private readonly seeds: number[],
+  ) {
+    this.outcome = { mutation, detection: null, controlFailures: [] };
+  }
+
+  get isOver(): boolean {
+    return this.outcome.detection !== null || this.seeds.length === 0;
+  }
+
+  /** Returns the next job, or null if one is running or the search is over. */
+  next(): SeedJob | null {
+    const [seed] = this.seeds;
+    if (seed === undefined || this.isRunning || this.isOver) return null;
+    this.isRunning = true;
+    return { seed, mutation: this.outcome.mutation, isApplied: this.candidate === null };
+  }
+
+  done({ seed, isApplied }: SeedJob, { failure }: SeedResult): void {
+    this.isRunning = false;
+    if (isApplied && failure !== null) {
+      this.candidate = { seed, ...failure };
+      return;
+    }
+    if (failure === null) this.outcome.detection = this.candidate;
+    else this.outcome.controlFailures.push(seed);
+    this.candidate = null;
+    this.seeds.shift();
+  }
+}
+
+/** Searches for each mutation, one per thread at a time, and reports each outcome as soon as it is known. */
+export async function searchMutations(
+  mutations: readonly Mutation[],
+  threads: number,
+  seedsMax: number,
+  report: (outcome: SearchOutcome) => void,
+): Promise<SearchOutcome[]> {
+  const recorded = recordedSeeds();
+  const searches = mutations.map((mutation) => {
+    const limit = disablesEverywhere(mutation) ? seedsMax : Math.min(seedsMax, placeSeedsMax);
+    return new MutationSearch(mutation, seedOrder(recorded[mutation.rule], limit));
+  });
+  const next = () => {
+    for (const search of searches) {
+      const job = search.next();
+      if (job !== null) return job;
+    }
+    return null;
+  };
+  await runBatch(threads, next, (job, result) => {
+    const search = searches.find(({ outcome }) => outcome.mutation === job.mutation);
+    search?.done(job, result);
+    if (search?.isOver === true) report(search.outcome);
+    return false;
+  });
+  return searches.map(({ outcome }) => outcome);
+}
