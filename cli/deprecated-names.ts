@@ -1,4 +1,4 @@
-/** The command and option names of release 0.2.0. They still work, print a warning, and are hidden from help. */
+/** The command and option names of release 0.2.0. They work with a warning, and are hidden from help. */
 import { Help, Option } from 'commander';
 import type { Command } from 'commander';
 import { say } from './output.js';

@@ -1,4 +1,4 @@
-/** Defines the `kvorum` command and its global options. Each module in `commands/` registers its own commands. */
+/** Defines the `kvorum` command and its global options. The modules in `commands/` add the subcommands. */
 import { readFileSync } from 'node:fs';
 import { Command, Option } from 'commander';
 import { addAuthCommands } from './commands/auth.js';

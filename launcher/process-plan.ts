@@ -44,16 +44,8 @@ export function planProcesses(
   const { host, port, workers, logLevel, acceptDataLoss, readMode } = values;
   const { clusterId, partitions, replicationFactor, replicationFactorChosen } = data.note;
   const shared = [
-    '--cluster-id',
-    clusterId,
-    '--deployment-id',
-    data.home,
-    '--cluster-key-file',
-    data.keyFile,
-    '--host',
-    host,
-    '--log-level',
-    logLevel,
+    ...['--cluster-id', clusterId, '--deployment-id', data.home, '--cluster-key-file', data.keyFile],
+    ...['--host', host, '--log-level', logLevel],
     ...passedOn(given),
   ];
   // A wildcard listen address cannot be used as a destination.

@@ -11,7 +11,7 @@ import { storeOf } from '../connection/connection-options.js';
 import type { StoreOptions } from '../connection/connection-options.js';
 import type { Run } from './definition.js';
 
-/** Prints a new token, followed by its hash for the `--access-policy-file` file. Does not contact a cluster. */
+/** Prints a new token, and its hash for the access policy file. Does not contact a cluster. */
 async function makeToken({ output }: StoreOptions): Promise<Ending> {
   const token = newToken();
   const tokenSha256 = hashOfToken(token);

@@ -1,4 +1,4 @@
-/** The `start` and `unquarantine` commands, which need the server and therefore do not work in the npm package. */
+/** The `start` and `unquarantine` commands, which need the server. The npm package does not include it. */
 import { existsSync } from 'node:fs';
 import path from 'node:path';
 import type { Command } from 'commander';

@@ -1,4 +1,4 @@
-/** `kvorum lock` and `kvorum consume` stop all processes of their command. The cluster is an in-memory store. */
+/** `kvorum lock` and `kvorum consume` stop all processes of their command. The cluster is in memory. */
 import { spawn, spawnSync } from 'node:child_process';
 import type { ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
