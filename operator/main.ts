@@ -168,11 +168,8 @@ async function runLocally(
   page.tell('Normal', 'ControllerStarted', `${id} started`);
   controller.start();
   new LocalWorkers(values.workers, values.clientTls, controller).start();
-  const { tickIntervalMs } = limits;
-  const ticks = new Ticker(() => controller.tick(), {
-    everyMs: tickIntervalMs,
-    idleMs: idleTicks * tickIntervalMs,
-  });
+  const everyMs = limits.tickIntervalMs;
+  const ticks = new Ticker(() => controller.tick(), { everyMs, idleMs: idleTicks * everyMs });
   ticks.start();
   logger.info('controller started', { id, clusterId, host: values.host, port, pid: process.pid });
   stopInOrder(logger, { ticks, controller, links, server, timers });
