@@ -1,4 +1,4 @@
-# A cluster on one machine for trying things out: a control plane and three workers, so that the loss of a node is survivable.
+# A local test cluster with a control plane and three nodes, so that Kvorum tolerates the loss of a node.
 #   kind create cluster --name kvorum --config manifests/kind.yaml
 kind: Cluster
 apiVersion: kind.x-k8s.io/v1alpha4

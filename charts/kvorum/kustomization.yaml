@@ -1,4 +1,4 @@
-# The alerts and dashboards of this chart for manifests/monitoring, which holds a Prometheus and a Grafana.
+# Provides this chart's alerts and dashboards to the Prometheus and Grafana in manifests/monitoring.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 configMapGenerator:

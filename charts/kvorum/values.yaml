@@ -1,32 +1,32 @@
-# Settings of the chart, one by one. `helm install kv charts/kvorum` works without any of them.
+# Default values of the Kvorum chart. `helm install kv charts/kvorum` works without overriding any of them.
+# A value of null selects the default that its comment states.
 
-# ---- image: one for the operator and the workers ---------------------------------------------------------------------
+# The container image of the operator and the workers.
 image:
-  # Where the image comes from, without a tag.
+  # Image repository, without a tag.
   repository: kvorum
-  # Its tag; empty means the chart's appVersion. Another tag is a rolling upgrade of the workers, one by one.
+  # Image tag. Defaults to the chart's appVersion. Changing it starts a rolling upgrade.
   tag: ''
-  # IfNotPresent, Always or Never. IfNotPresent also takes images that were loaded into the nodes by hand.
+  # IfNotPresent, Always or Never. IfNotPresent also works for images that were loaded directly onto the nodes.
   pullPolicy: IfNotPresent
-  # Secrets of the namespace that hold credentials for the registry: [{name: registry-key}]
+  # Secrets with registry credentials, such as [{name: registry-key}].
   pullSecrets: []
 
-# ---- cluster: the store itself, as a KvorumCluster named like the release ----------------------------------------------
+# The KvorumCluster, which has the name of the release.
 cluster:
-  # Worker pods. At least as many as copies; one or two more let replicas be rebuilt elsewhere while a worker is away.
+  # Number of workers; at least the replication factor. Spare workers allow rebuilding replicas while a worker is down.
   workers: 4
-  # Copies of every key, on different workers: 3 survives the loss of any one worker, 5 of any two. null: as many as workers,
-  # up to 3. It can be raised later, and lowered to no less than 3.
+  # Replicas per partition: 3 tolerates one worker failure, and 5 tolerates two. Defaults to the number of workers, up to 3.
+  # It can be raised later, but not lowered below 3.
   replicationFactor: null
-  # Partitions that the keys are spread over, a power of two. It cannot be changed later.
+  # Number of partitions. It must be a power of two, and cannot be changed later.
   partitions: 256
   storage:
-    # Disk of each worker. It can grow later where the storage class allows that, and never shrink.
+    # Size of each worker's volume. It can be increased if the StorageClass allows expansion, but not decreased.
     size: 10Gi
-    # Storage class of the disks; empty means the cluster's default. It cannot be changed later.
+    # StorageClass of the volumes. Defaults to the default class. It cannot be changed later.
     className: ''
-  # Requests and limits of each worker's container. Requests decide where a pod fits; without a memory limit one worker
-  # could take down its neighbours.
+  # Resource requests and limits of each worker. Keep a memory limit to protect other pods on the node.
   resources:
     requests:
       cpu: 100m
@@ -34,81 +34,78 @@ cluster:
     limits:
       memory: 1Gi
   heartbeat:
-    # How often each worker reports to the operator, in milliseconds.
+    # Interval between the heartbeats of a worker, in milliseconds.
     intervalMs: 500
-    # Silence after which a worker is probed, and then failed over. At least twice the interval.
+    # Time without a heartbeat after which a worker is probed and, if it does not respond, failed over. At least twice the interval.
     timeoutMs: 1500
-  # How long a worker may be away before its replicas are rebuilt on the others. A pod's restart is cheaper than a copy.
+  # How long a worker can be unreachable before its replicas are rebuilt on other workers. It should outlast a pod restart.
   replacementDelaySeconds: 60
   rebalance:
-    # Partitions that are copied at the same time.
-    maxConcurrentCopies: 8
-    # Bytes per second that one worker sends for copies, so that clients keep their share.
+    # Maximum number of concurrent snapshot transfers. Defaults to 8.
+    maxConcurrentTransfers: null
+    # Maximum snapshot transfer rate per worker, in bytes per second.
     maxBytesPerSecond: 67108864
-  # true: no object is changed and no worker restarted (scaling, upgrades). Failover and repair go on.
+  # If true, the operator changes no objects and restarts no workers, so scaling and upgrades wait. Failover and repair continue.
   paused: false
-  # After a disaster: accepts that data is lost which no disk holds any more. The code is in `kubectl get kv kv -o wide`'s
-  # message and stands for just that loss; see docs/runbooks/KvorumQuorumLost.md.
-  acceptLoss: ''
-  # The backup that a new store is made from: {target: {s3: {bucket: acme, prefix: kvorum}}, credentials: {secretName: kv-backup}},
-  # or {target: {claim: {name: backups}}}. It counts only while there is no store, so it can stay; see docs/backup.md.
+  # Confirms the loss of data that no remaining volume contains. Set it to the token in the message of `kubectl get kv`.
+  # A token applies only to that loss. See docs/runbooks/KvorumQuorumLost.md.
+  acceptDataLoss: null
+  # Creates the cluster from a backup; it has no effect on an existing cluster. See docs/backup.md. Examples:
+  # {source: {s3: {bucket: acme, prefix: kvorum}}, credentials: {secretName: kv-backup}}
+  # {source: {persistentVolumeClaim: {claimName: backups}}}
   restore: {}
-  # lease: a primary answers reads at once. confirmed: it asks a quorum first, which is slower, and right even where virtual
-  # machines are paused without noticing (live migration, snapshots with memory); see docs/architecture.md, "A read".
-  reads: lease
-  # Where KvorumBackups go: {target: {s3: {bucket: acme, prefix: kvorum, region: eu-central-1}}, credentials: {secretName: …}}.
-  # Empty: none can be made. What is written since follows each minute: {log: {every: 60s, keep: 7d}}. See docs/backup.md.
-  # With {encryption: {recipients: [age1…]}} only you can read them.
+  # lease (default): a primary serves reads under a read lease. quorum: it confirms each read with a quorum, which is slower but
+  # safe if virtual machines are paused (live migration, memory snapshots). See docs/architecture.md.
+  readMode: null
+  # Backup settings. Backups require a target. See docs/backup.md. Example:
+  # {target: {s3: {bucket: acme, prefix: kvorum, region: eu-central-1}}, credentials: {secretName: kv-backup},
+  #  logArchive: {interval: 60s, retention: 7d}, encryption: {recipients: [age1…]}}
   backup: {}
   # Client authentication and TLS. By default clients need a token and TLS; kubectl port-forward needs neither.
   # See docs/security.md.
   clients:
-    # open: whoever reaches the store may do everything. observe: the same, and it is told who would be refused.
-    # enforce: only who has a right to it.
+    # enforce (default): only authorized requests are allowed. permissive: all requests are allowed, and those that enforce would
+    # reject are reported. disabled: all requests are allowed.
     auth: null
-    # true: applications in the release's namespace may use all keys, by a KvorumAccess that says so. false: only what is allowed
-    # to them under access, or by KvorumAccess objects.
-    ownNamespace: true
-    # What workers write into their log of requests: none, denied (null), writes or all. See docs/security.md, "Who did what".
+    # If true (default), the chart creates a KvorumAccess that grants all ServiceAccounts in the release's namespace full access.
+    grantNamespaceAccess: null
+    # Requests that workers write to the audit log: none, denied (default), writes or all.
     audit: null
-    # none: in plain. optional: each client as it likes, on one port. required: by TLS alone.
+    # required (default): TLS only. optional: TLS and plaintext on the same port. none: plaintext only.
     tls: null
-    # The issuer that cert-manager asks for the certificate: {name: company-ca, kind: ClusterIssuer}. Empty: the operator makes
-    # one, and puts the CA that clients have to believe into the ConfigMap <release>-ca.
+    # The cert-manager issuer of the serving certificate, such as {name: company-ca, kind: ClusterIssuer}. If empty, the operator
+    # creates a CA and publishes its certificate in the ConfigMap <release>-ca.
     issuerRef: {}
-    # Names and addresses by which clients reach the store besides those of its Service, for the certificate.
-    names: []
-    # false: a port-forward needs a token and TLS too. Set it beside service meshes that hand requests from outside to a pod's
-    # loopback address (Istio before 1.10, Linkerd before 2.11).
-    localDoor: true
-  # Names besides localhost by which workers answer requests over their loopback address: those of a port-forward that others
-  # reach, or of a service mesh; see docs/security.md. ['*'] allows any.
+    # DNS names and IP addresses to add to the serving certificate, such as [kv.example].
+    extraSANs: null
+    # If true (default), requests to a pod's loopback address need neither a token nor TLS. Set it to false if a service mesh
+    # forwards traffic to that address (Istio before 1.10, Linkerd before 2.11).
+    allowUnauthenticatedLoopback: null
+  # Host names, in addition to localhost, that are accepted in requests to a pod's loopback address, such as those of a shared
+  # port-forward or a service mesh. ['*'] accepts any host. See docs/security.md.
   allowedHosts: []
-  # Other sites whose pages may use the workers' interface in a browser, like https://app.example. ['*'] allows any.
+  # Origins that may call the API from a browser, such as https://app.example. ['*'] allows any origin.
   allowedOrigins: []
-  # Who may do what, by name; each becomes a KvorumAccess:
-  # {carts: {subjects: [{serviceAccount: {namespace: shop, name: cart}}], rules: [{keys: ['carts/*'], verbs: [read, write]}]}}.
-  # See docs/security.md, "Who may do what".
+  # Access policies by name. Each becomes a KvorumAccess. See docs/security.md. Example:
+  # {carts: {subjects: [{serviceAccount: {namespace: shop, name: cart}}], rules: [{keys: ['carts/*'], verbs: [read, write]}]}}
   access: {}
   pod:
-    # Labels and annotations for the workers' pods, besides the operator's own.
+    # Additional labels and annotations of the worker pods.
     labels: {}
     annotations: {}
-    # Where workers may run. They are spread over nodes anyway, and over zones unless a podAntiAffinity is given here.
+    # Scheduling constraints. Workers are always spread across nodes, and across zones unless affinity has a podAntiAffinity.
     nodeSelector: {}
     tolerations: []
     affinity: {}
-    # Name of a PriorityClass for the workers' pods.
+    # PriorityClass of the worker pods.
     priorityClassName: ''
 
-# ---- operator --------------------------------------------------------------------------------------------------------
 operator:
-  # One is active (by a Lease), the others take over within seconds. One is enough to try things out.
+  # Number of operator pods. One is elected leader, and another takes over within seconds if it fails.
   replicas: 2
-  # Seconds that an operator stays on a node which is down, before it is started elsewhere. Kubernetes' default is 300.
+  # Seconds after a node failure until an operator pod is rescheduled. The Kubernetes default is 300.
   nodeLossTolerationSeconds: 5
-  # Requests and limits of the operator's container. It needs little, but on a node that is out of processor time a
-  # failover waits for its share, which the request is.
+  # Resource requests and limits of the operator. The CPU request keeps failover fast on a node with CPU contention.
   resources:
     requests:
       cpu: 200m
@@ -117,75 +114,71 @@ operator:
       memory: 512Mi
   # trace, debug, info, warn or error.
   logLevel: info
-  # Labels and annotations for the operator's pods, besides the chart's own.
+  # Additional labels and annotations of the operator pods.
   podLabels: {}
   podAnnotations: {}
-  # Where the operator may run.
+  # Scheduling constraints of the operator pods.
   nodeSelector: {}
   tolerations: []
-  # Replaces the chart's own preference for different nodes.
+  # Replaces the default anti-affinity, which prefers different nodes and zones.
   affinity: {}
-  # Name of a PriorityClass for the operator's pods.
+  # PriorityClass of the operator pods.
   priorityClassName: ''
-  # Further environment variables, for settings that have no value here: [{name: KVORUM_LEADER_ELECT_LEASE_DURATION, value: 10s}]
+  # Additional environment variables, such as [{name: KVORUM_LEADER_ELECT_LEASE_DURATION, value: 10s}].
   extraEnv: []
   podDisruptionBudget:
-    # Keeps a drain of nodes from taking all operators at once. Without effect with one replica.
+    # Prevents node drains from evicting all operators at the same time. It has no effect with one replica.
     enabled: true
 
 serviceAccount:
-  # false: use one that exists already, given by name.
+  # If false, the operator uses the existing ServiceAccount that name specifies.
   create: true
-  # Empty means <release>-operator.
+  # Defaults to <release>-operator.
   name: ''
-  # Annotations, for cloud identities for instance.
+  # Annotations of the ServiceAccount, for example for a cloud identity.
   annotations: {}
 
 crds:
-  # false: the operator never writes the CRDs, for example because a GitOps tool applies charts/kvorum/crds. Apply them before
+  # If false, the operator never writes the CRDs, for example because a GitOps tool applies charts/kvorum/crds. Apply them before
   # each upgrade: the operator suspends reconciliation while they are outdated.
   manage: true
 
 rbac:
-  # false: no Role, ClusterRole or bindings are made; whoever runs the cluster grants the rights.
+  # If false, the chart creates no Roles, ClusterRoles or bindings, and an administrator must grant the permissions.
   create: true
-  # The few rights that no namespace can hold: reading nodes and volumes (to put replicas into different zones, and to replace
-  # volumes that went with a node), and keeping the definition of KvorumCluster current. false: zones are not known, such volumes
-  # are replaced by hand, and the definition is upgraded by hand (see docs/kubernetes.md).
+  # Grants cluster-scoped permissions to read nodes and volumes and to upgrade the CRDs. If false, replicas are not spread across
+  # zones, and you must replace the volumes of deleted nodes and upgrade the CRDs manually. See docs/kubernetes.md.
   clusterWide: true
 
-# ---- who may connect --------------------------------------------------------------------------------------------------
 networkPolicy:
-  # true: the workers' peer port is open to workers and operators of this release only. Needs a network plug-in that
-  # enforces policies. The client port stays open unless clients are named.
+  # If true, only the workers and operators of this release can connect to the peer port. Requires a network plugin that enforces
+  # NetworkPolicies.
   enabled: false
-  # Who may use the client port, as NetworkPolicy peers: [{podSelector: {matchLabels: {app: shop}}}]. Empty means everyone.
+  # NetworkPolicy peers that may use the client port, such as [{podSelector: {matchLabels: {app: shop}}}]. If empty, all may.
   clients: []
 
-# ---- monitoring: see docs/monitoring.md -------------------------------------------------------------------------------
-# ServiceMonitor and PrometheusRule are made only where the cluster knows these kinds.
+# See docs/monitoring.md. The ServiceMonitor and the PrometheusRule are created only if their CRDs are installed.
 metrics:
   serviceMonitor:
-    # For the Prometheus operator: scrape workers and operators.
+    # Creates a ServiceMonitor for the workers and operators.
     enabled: true
-    # How often.
+    # Scrape interval.
     interval: 15s
-    # Labels by which your Prometheus selects what to scrape: {release: prometheus}
+    # Labels by which Prometheus selects the ServiceMonitor, such as {release: prometheus}.
     labels: {}
   prometheusRule:
-    # For the Prometheus operator: alerts.
+    # Creates a PrometheusRule with the alerts.
     enabled: true
-    # Labels by which your Prometheus selects rules: {release: prometheus}
+    # Labels by which Prometheus selects the PrometheusRule, such as {release: prometheus}.
     labels: {}
-    # Where docs/runbooks can be read in a browser, such as https://git.example/kvorum/blob/main/docs/runbooks:
-    # an alert's runbook_url is this and its page (/KvorumWorkerDown.md). Without it the link is the path in the
-    # repository.
+    # Base URL of docs/runbooks for the runbook_url of alerts, such as https://git.example/kvorum/blob/main/docs/runbooks.
+    # If empty, runbook_url is the path in the repository.
     runbookBaseUrl: ''
   dashboard:
-    # A ConfigMap with the Grafana dashboards, for Grafana's sidecar.
+    # Creates a ConfigMap with the dashboards for the Grafana sidecar.
     enabled: false
-    # The label that the sidecar looks for.
+    # Labels by which the sidecar selects the ConfigMap.
     labels:
       grafana_dashboard: '1'
-    # For the sidecar too, for instance the folder that the dashboards appear in: {grafana_folder: Kvorum}
+    # Annotations for the sidecar, such as {grafana_folder: Kvorum}.
     annotations: {}

@@ -1,4 +1,4 @@
-# Five copies of every key: any two workers may be lost at once. Writes wait for three disks.
+# Replication factor 5: tolerates the loss of any two workers. A write is acknowledged by three replicas.
 apiVersion: kvorum.dev/v1alpha1
 kind: KvorumCluster
 metadata:
@@ -9,7 +9,7 @@ spec:
   storage:
     size: 100Gi
   pod:
-    # Only on nodes that are set aside for it.
+    # Run only on dedicated nodes.
     nodeSelector:
       workload: storage
     tolerations:

@@ -1,5 +1,5 @@
-# The least that survives the loss of a worker: three workers, small disks. For a laptop.
-# A KvorumCluster is served by the operator that was installed under its name (KVORUM_CLUSTER).
+# The smallest cluster that tolerates the loss of a worker: three workers with small volumes.
+# An operator manages only the KvorumCluster whose name it was installed with (KVORUM_CLUSTER).
 apiVersion: kvorum.dev/v1alpha1
 kind: KvorumCluster
 metadata:

@@ -1,5 +1,5 @@
-# Six workers over three zones: a zone may be lost and every key goes on. Replicas of a key are put into different zones
-# wherever nodes carry topology.kubernetes.io/zone.
+# Six workers in three zones: all keys stay available if one zone fails. Replicas are spread across zones if nodes have
+# the label topology.kubernetes.io/zone.
 apiVersion: kvorum.dev/v1alpha1
 kind: KvorumCluster
 metadata:
@@ -19,5 +19,5 @@ spec:
       memory: 8Gi
   replacementDelaySeconds: 120
   rebalance:
-    maxConcurrentCopies: 4
+    maxConcurrentTransfers: 4
     maxBytesPerSecond: 134217728

@@ -25,8 +25,7 @@ import { NamespaceHome } from './namespace-home.js';
 import { namesOf } from './objects/object-names.js';
 import type { OperatorMeasurements, ReconcileResult } from '../metrics/operator-measurements.js';
 import type { Observation } from './objects/observation.js';
-import { creationProblems } from './objects/spec-problems.js';
-import { fieldsOf } from './objects/untrusted-fields.js';
+import { creationProblems } from './objects/restore-source.js';
 import { planCluster } from './plans/plan-cluster.js';
 import type { ClusterPlan } from './plans/plan-cluster.js';
 import { planStatus, sameStatus, withoutAccess } from './plans/plan-status.js';
@@ -161,7 +160,7 @@ export class ClusterReconciler {
     const controller = host.facts();
     const cluster = parseKvorumCluster(object, defaultImage, { home });
     const statefulSet = watches.statefulSets.get(namesOf(name).workers) ?? null;
-    if (statefulSet === null) cluster.problems.push(...creationProblems(fieldsOf(fieldsOf(object).spec)));
+    if (statefulSet === null) cluster.problems.push(...creationProblems(object));
     return {
       cluster: withRing(cluster, controller?.ring ?? null),
       isSuspended,

@@ -69,7 +69,7 @@ const settleMs = 5_000;
 export class ControllerHost {
   private running: Running | null = null;
   private count = 0;
-  /** The current `spec.acceptLoss` of the KvorumCluster. */
+  /** The current `spec.acceptDataLoss` of the KvorumCluster. */
   private acceptedLoss = '';
   private access: AccessCopy | null = null;
 

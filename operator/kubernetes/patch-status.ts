@@ -3,6 +3,7 @@ import type { ApiReply, ApiTransport } from './api/api-transport.js';
 import { objectPath } from './api/resource-paths.js';
 import type { Resource } from './api/resource-paths.js';
 import { fieldManager } from './field-owner.js';
+import { withPreviousNames } from './schemas/renamed-fields.js';
 
 export interface StatusPatch {
   status: object;
@@ -22,7 +23,7 @@ export function patchStatus(
     method: 'PATCH',
     path: `${objectPath(resource, namespace, name)}/status`,
     query: { fieldManager, ...query },
-    body,
+    body: { ...body, status: withPreviousNames(resource, body.status) },
     contentType: 'application/merge-patch+json',
   });
 }

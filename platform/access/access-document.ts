@@ -1,14 +1,13 @@
 /** Parses access policies: YAML files with one or more `KvorumAccess` documents, and single documents. */
 import { parseAllDocuments } from 'yaml';
 import type { Document } from 'yaml';
-import { verbs } from '../../core/access/rights.js';
+import { z } from 'zod';
 import type { Rule, Verb } from '../../core/access/rights.js';
-import { AccessDocumentError, fieldsIn, isFields, json, listIn } from './document-fields.js';
-import { ownNamespace, patternProblem, patternRange } from './key-pattern.js';
-import { limitsIn } from './subject-limits.js';
+import { accessSpec } from './access-schema.js';
+import type { Subject } from './access-schema.js';
+import { AccessDocumentError, isFields, parseWith } from './document-fields.js';
+import { patternRange } from './key-pattern.js';
 import type { SubjectLimits } from './subject-limits.js';
-import { subjectIn } from './subject.js';
-import type { Subject } from './subject.js';
 
 export { AccessDocumentError };
 
@@ -28,9 +27,16 @@ export interface Grant {
 }
 
 export const documentBytesMax = 1024 * 1024;
-const apiVersion = 'kvorum.dev/v1alpha1';
 const kind = 'KvorumAccess';
-const verbList = verbs.join(', ');
+const documentName = z.string().regex(/^[\w.-]{1,253}$/, 'expected letters, digits, _, . and -');
+
+const accessDocument = z.strictObject({
+  apiVersion: z.literal('kvorum.dev/v1alpha1'),
+  kind: z.literal(kind),
+  metadata: z.object({ name: documentName }),
+  spec: z.unknown().optional(),
+  status: z.unknown().optional(),
+});
 
 export interface ParsedDocuments {
   grants: Grant[];
@@ -85,7 +91,7 @@ function valueOf(document: Document, where: string): unknown {
 
 function nameOf(document: unknown): string | null {
   const name = isFields(document) && isFields(document.metadata) ? document.metadata.name : null;
-  return typeof name === 'string' && /^[\w.-]{1,253}$/.test(name) ? name : null;
+  return documentName.safeParse(name).data ?? null;
 }
 
 function withTokensAlone(grant: Grant, where: string): Grant {
@@ -108,19 +114,8 @@ export function ruleOf({ keys, verbs: allowed }: AccessRule): Rule {
  * @throws {@link AccessDocumentError} if it is invalid.
  */
 export function parseGrant(value: unknown, where = ''): Grant {
-  const document = fieldsIn(value, where, 'the document', [
-    'apiVersion',
-    'kind',
-    'metadata',
-    'spec',
-    'status',
-  ]);
-  if (document.apiVersion !== apiVersion || document.kind !== kind)
-    throw new AccessDocumentError(`${where}it begins with 'apiVersion: ${apiVersion}' and 'kind: ${kind}'`);
-  const name = nameOf(document);
-  if (name === null)
-    throw new AccessDocumentError(`${where}metadata.name is missing, or no name of letters, digits, _ . -`);
-  return grantOf(name, document.spec, `${where}${name}: `);
+  const { metadata, spec } = parseWith(accessDocument, value, where);
+  return grantOf(metadata.name, spec, `${where}${metadata.name}: `);
 }
 
 /**
@@ -129,40 +124,16 @@ export function parseGrant(value: unknown, where = ''): Grant {
  * @throws {@link AccessDocumentError} if it is invalid.
  */
 export function grantOf(name: string, value: unknown, where = ''): Grant {
-  // `cluster` is used only on Kubernetes, where a namespace may have several clusters.
-  const spec = fieldsIn(value, where, 'spec', ['cluster', 'subjects', 'rules', 'limits']);
-  const subjects = listIn(spec.subjects, where, 'spec.subjects').map((subject, at) =>
-    subjectIn(subject, where, `spec.subjects[${at}]`),
-  );
-  const rules = listIn(spec.rules, where, 'spec.rules').flatMap((rule, at) =>
-    ruleIn(rule, where, `spec.rules[${at}]`),
-  );
-  const isPersonal = rules.some(({ keys }) => keys.some((key) => key.includes(ownNamespace)));
-  if (isPersonal && subjects.some((subject) => !('serviceAccount' in subject)))
-    throw new AccessDocumentError(
-      `${where}${ownNamespace} stands for the namespace of a ServiceAccount, and not all subjects are such`,
-    );
-  return { name, subjects, rules, limits: limitsIn(spec.limits, where) };
-}
-
-/** Returns the rule, or no rule if an empty list leaves nothing for it to grant. */
-function ruleIn(value: unknown, where: string, path: string): AccessRule[] {
-  const rule = fieldsIn(value, where, path, ['keys', 'verbs']);
-  const allowed = listIn(rule.verbs, where, `${path}.verbs`).map((verb) => {
-    const known = verbs.find((one) => one === verb);
-    if (known !== undefined) return known;
-    throw new AccessDocumentError(`${where}${path}.verbs has ${json(verb)}, and there are ${verbList}`);
-  });
-  // `view` applies to the cluster, not to keys, so `keys` is optional.
-  const isView = allowed.every((verb) => verb === 'view');
-  const keys = rule.keys === undefined && isView ? [] : listIn(rule.keys, where, `${path}.keys`);
-  const patterns = keys.map((key) => patternIn(key, where, `${path}.keys`));
-  const effective = patterns.length > 0 ? allowed : allowed.filter((verb) => verb === 'view');
-  return effective.length === 0 ? [] : [{ verbs: effective, keys: patterns }];
-}
-
-function patternIn(key: unknown, where: string, path: string): string {
-  const problem = typeof key === 'string' ? patternProblem(key) : 'is no text: put it in quotes';
-  if (problem === '') return key as string;
-  throw new AccessDocumentError(`${where}${json(key)} in ${path} ${problem}`);
+  const { subjects, rules, limits } = parseWith(accessSpec, value, where, ['spec']);
+  const { requestsPerSecond = Infinity, bytesPerSecond = Infinity } = limits ?? {};
+  return {
+    name,
+    subjects,
+    rules: rules.flatMap(({ keys = [], verbs }) => {
+      // `view` applies to the cluster, so it is the only verb that grants something without keys.
+      const effective = keys.length > 0 ? verbs : verbs.filter((verb) => verb === 'view');
+      return effective.length === 0 ? [] : [{ verbs: effective, keys }];
+    }),
+    limits: limits === undefined ? null : { requestsPerSecond, bytesPerSecond },
+  };
 }

@@ -5,6 +5,7 @@
  *
  * A worker may be older than the operator. It ignores a grant that it cannot parse and enforces the others.
  */
+import { z } from 'zod';
 import { AccessDocumentError, grantOf } from './access-document.js';
 import type { Grant } from './access-document.js';
 import { auditLevels } from './audit-level.js';
@@ -13,7 +14,7 @@ import { authModes } from './auth-mode.js';
 import type { AuthMode } from './auth-mode.js';
 import { tlsModes } from '../configuration/tls-settings.js';
 import type { TlsMode } from '../configuration/tls-settings.js';
-import { fieldsIn, isFields } from './document-fields.js';
+import { isFields, parseWith } from './document-fields.js';
 import { publicKeysIn } from './public-keys.js';
 import type { TokenIssuer } from './signed-tokens.js';
 
@@ -74,6 +75,8 @@ function formatted({ name, subjects, rules, limits }: Grant): object {
   return { name, spec: { subjects, rules: rules.map(({ keys, verbs }) => ({ keys, verbs })), ...limited } };
 }
 
+const serializedGrant = z.object({ name: z.string(), spec: z.unknown() });
+
 export interface ReadRules {
   rules: AccessRules;
   /** An error message for each grant that could not be parsed. */
@@ -92,13 +95,12 @@ export function readRules(text: string): ReadRules {
   } catch (error) {
     throw new AccessDocumentError('the document is no JSON', { cause: error });
   }
-  const document = fieldsIn(value, '', 'the document', null);
+  const document = parseWith(z.looseObject({}), value);
   const leftOut: string[] = [];
   const grants = listOf(document.grants).flatMap((item) => {
     try {
-      const { name, spec } = fieldsIn(item, '', 'a grant', null);
-      if (typeof name !== 'string') throw new AccessDocumentError('a grant has no name');
-      return grantOf(name, withKeys(spec), `${name}: `);
+      const { name, spec } = parseWith(serializedGrant, item, '', ['grants']);
+      return grantOf(name, spec, `${name}: `);
     } catch (error) {
       if (!(error instanceof AccessDocumentError)) throw error;
       leftOut.push(error.message);
@@ -113,16 +115,6 @@ export function readRules(text: string): ReadRules {
   const issuers = issuersIn(document.issuers);
   const rejected = typeof document.rejected === 'string' ? document.rejected : undefined;
   return { rules: { mode, audit, grants, issuers, tls, rejected }, leftOut };
-}
-
-/** Removes empty `keys` lists, which is how `view` rules are serialized. */
-function withKeys(spec: unknown): unknown {
-  const { rules, ...rest } = fieldsIn(spec, '', 'spec', null);
-  const written = listOf(rules).map((rule) => {
-    const { keys, ...others } = fieldsIn(rule, '', 'a rule', null);
-    return listOf(keys).length === 0 ? others : { ...others, keys };
-  });
-  return { ...rest, rules: written };
 }
 
 /** Returns the well-formed issuers of a list. Tokens of the others are rejected. */

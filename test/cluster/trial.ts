@@ -86,7 +86,9 @@ const loadPod = 'load';
  */
 export const operatorLossMsMax = 15_000;
 
-export const openEntry = ['--set', 'cluster.clients.auth=open', '--set', 'cluster.clients.tls=none'];
+export const openEntry = ['--set', 'cluster.clients.auth=disabled', '--set', 'cluster.clients.tls=none'];
+/** `openEntry` for the chart of release 0.2.0. */
+const earlierOpenEntry = ['--set', 'cluster.clients.auth=open', '--set', 'cluster.clients.tls=none'];
 
 export function imageValues(image: string): string[] {
   const at = image.lastIndexOf(':');
@@ -117,7 +119,7 @@ export class Trial {
     options: string[],
     image = this.installation.image,
     chart = this.installation.chart,
-    entry = openEntry,
+    entry = chart === this.installation.chart ? openEntry : earlierOpenEntry,
   ): Promise<void> {
     const { namespace, release } = this.kubernetes;
     const { values } = this.installation;

@@ -72,7 +72,7 @@ it('restores keys with a KvorumRestore regardless of the access policy', async (
     await cluster.ask(2, `/v1/kv/shop%2F${key}`, pod, { method: 'PUT', body: 'wrong' });
   cluster.remove('kvorumaccesses', 'shop');
   cluster.startRestores(folder);
-  const spec = { cluster: 'kv', prefix: 'shop/', existing: 'replace' };
+  const spec = { cluster: 'kv', prefix: 'shop/', onConflict: 'overwrite' };
   cluster.create('kvorumrestores', 'KvorumRestore', 'mistake', spec);
   const restored = await eventually('the keys', () => {
     const status = cluster.api.find('apis/kvorum.dev/v1alpha1/kvorumrestores', 'mistake')?.status;

@@ -176,7 +176,7 @@ it('refuses to launch with an invalid or missing policy file', () => {
   const damaged = path.join(folder, 'damaged.yaml');
   writeFileSync(damaged, whole.replace('rules:', 'rights:'));
   for (const [given, reason] of [
-    [damaged, 'unknown field "rights"'],
+    [damaged, 'Unrecognized key: "rights"'],
     [path.join(folder, 'none.yaml'), 'cannot be read'],
   ] as const) {
     const options = ['--access-policy-file', given, '--data-dir', path.join(folder, 'data')];

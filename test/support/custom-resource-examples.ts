@@ -1,4 +1,4 @@
-/** Valid custom resources that contain every field of their schema, as input for fuzzing. */
+/** Valid custom resources that contain every current field of their schema, as input for fuzzing. */
 import { readDefinitions } from '../../operator/kubernetes/custom-resource-definition.js';
 import type { CustomResource } from '../../operator/kubernetes/custom-resource-definition.js';
 import { mergePatch } from './fake-api/fake-objects.js';
@@ -6,6 +6,7 @@ import { schemaOf } from './fake-api/fake-pruning.js';
 
 interface Schema {
   type?: string;
+  description?: string;
   format?: string;
   default?: unknown;
   enum?: unknown[];
@@ -20,23 +21,30 @@ const definitions = readDefinitions();
 const overrides: Record<CustomResource, object> = {
   kvorumclusters: {
     spec: {
-      ...{ workers: 3, replicationFactor: 3, partitions: 1, image: 'kvorum:1', acceptLoss: '' },
+      ...{ workers: 3, replicationFactor: 3, partitions: 1, image: 'kvorum:1', acceptDataLoss: '' },
+      resources: { requests: { key: '1' }, limits: { key: 1 } },
+      allowedOrigins: ['*'],
       clients: { auth: 'enforce', tls: 'required' },
-      backup: { log: { every: '60s', keep: '7d' } },
+      backup: {
+        target: { s3: { bucket: 'acme', endpoint: 'https://s3.example' } },
+        encryption: { recipients: [`age1${'q'.repeat(58)}`] },
+        logArchive: { interval: '60s', retention: '7d' },
+      },
+      restore: { source: { s3: { bucket: 'acme' } } },
     },
     status: {
       access: { issuers: [{ issuer: 'x', audiences: ['x'], isKubernetes: true, keys: [{ kid: 'a' }] }] },
     },
   },
   kvorumaccesses: { spec: { cluster: 'kv' } },
-  kvorumbackups: { spec: { cluster: 'kv', deadline: '1h' }, status: { phase: 'Running' } },
+  kvorumbackups: { spec: { cluster: 'kv', timeout: '1h' }, status: { phase: 'Running' } },
   kvorumbackupschedules: {
     spec: {
       cluster: 'kv',
       schedule: '0 3 * * *',
       timeZone: 'UTC',
-      deadline: '1h',
-      testRestore: { every: '1d' },
+      timeout: '1h',
+      testRestore: { interval: '1d' },
     },
   },
   kvorumrestores: { spec: { cluster: 'kv' }, status: { phase: 'Running', progress: '1/2' } },
@@ -50,8 +58,12 @@ export function exampleOf(resource: CustomResource): { spec: object; status: obj
 
 function generate(schema: Schema = {}): unknown {
   const { type, properties, additionalProperties, items } = schema;
-  if (properties !== undefined)
-    return Object.fromEntries(Object.entries(properties).map(([name, inner]) => [name, generate(inner)]));
+  if (properties !== undefined) {
+    const current = Object.entries(properties).filter(
+      ([, { description = '' }]) => !description.startsWith('Deprecated'),
+    );
+    return Object.fromEntries(current.map(([name, inner]) => [name, generate(inner)]));
+  }
   if (type === 'object') return { key: generate(additionalProperties) };
   if (type === 'array') return [generate(items)];
   const byType = type === 'boolean' ? false : type === 'integer' || type === 'number' ? 1 : 'x';

@@ -1,4 +1,4 @@
-# Every toggle on, every map and list with something in it.
+# Enables every option and fills every map and list.
 image:
   repository: registry.example:5000/team/kvorum
   tag: 1.2.3
@@ -14,28 +14,28 @@ cluster:
     limits: { memory: 8Gi }
   heartbeat: { intervalMs: 250, timeoutMs: 1000 }
   replacementDelaySeconds: 120
-  rebalance: { maxConcurrentCopies: 4, maxBytesPerSecond: 134217728 }
+  rebalance: { maxConcurrentTransfers: 4, maxBytesPerSecond: 134217728 }
   paused: true
-  acceptLoss: 0a1b-2c3d
+  acceptDataLoss: 0a1b-2c3d
   restore:
-    target: { s3: { bucket: acme-backups, prefix: kvorum, endpoint: https://s3.example } }
+    source: { s3: { bucket: acme-backups, prefix: kvorum, endpoint: https://s3.example } }
     credentials: { secretName: kv-backup }
-    identity: { secretName: kv-backup-key }
-    store: default/kv
-    at: '2026-12-18T14:03:00Z'
-  reads: confirmed
+    decryptionKey: { secretName: kv-backup-key }
+    sourceCluster: default/kv
+    targetTime: '2026-12-18T14:03:00Z'
+  readMode: quorum
   backup:
     target: { s3: { bucket: acme, prefix: kvorum, region: eu-central-1, endpoint: 'https://s3.example' } }
     credentials: { secretName: kv-backup }
     encryption: { recipients: [age1kyxfgcy03v6n42u785zrg2ffz4mc36v0cz66mzyrpwdnhye7tqfsnkz2h4] }
-    log: { every: 30s, keep: 14d }
+    logArchive: { interval: 30s, retention: 14d }
   clients:
     auth: enforce
     audit: writes
     tls: optional
     issuerRef: { name: company-ca, kind: ClusterIssuer }
-    names: [kv.example]
-    localDoor: false
+    extraSANs: [kv.example]
+    allowUnauthenticatedLoopback: false
   allowedHosts: [kv.example]
   allowedOrigins: [https://app.example]
   access:

@@ -1,4 +1,4 @@
-# The least of everything: one operator, as many workers as copies, nothing beside them.
+# A minimal installation: one operator, three workers and no optional objects.
 cluster:
   workers: 3
   resources: {}

@@ -1,2 +1,2 @@
-# Rights in the namespace alone.
+# Namespaced permissions only.
 rbac: { clusterWide: false }

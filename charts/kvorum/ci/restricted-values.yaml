@@ -1,3 +1,3 @@
-# A namespace whose owner may not make roles or accounts.
+# For users who cannot create Roles or ServiceAccounts.
 serviceAccount: { create: false, name: kvorum }
 rbac: { create: false, clusterWide: false }

@@ -1,12 +1,12 @@
-# The KvorumAccess CRD. Helm does not upgrade CRDs; the operator applies this file if the installed revision is lower.
-# After editing it, run `npm run generate` to update the revision and the digest.
+# Generated from operator/kubernetes/schemas by `npm run generate`. Do not edit.
+# Helm does not upgrade CRDs; the operator applies this file if the installed revision is lower.
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata:
   name: kvorumaccesses.kvorum.dev
   annotations:
-    kvorum.dev/schema-revision: '1'
-    kvorum.dev/schema-digest: 'f807c32a4d3af16e'
+    kvorum.dev/schema-revision: '2'
+    kvorum.dev/schema-digest: 164369f3f5fec6b7
   labels:
     app.kubernetes.io/name: kvorum
     app.kubernetes.io/component: definition
@@ -15,10 +15,11 @@ spec:
   scope: Namespaced
   names:
     kind: KvorumAccess
-    listKind: KvorumAccessList
     plural: kvorumaccesses
+    shortNames:
+      - kva
+    listKind: KvorumAccessList
     singular: kvorumaccess
-    shortNames: [kva]
   versions:
     - name: v1alpha1
       served: true
@@ -34,7 +35,6 @@ spec:
           jsonPath: .status.conditions[?(@.type=="Ready")].status
         - name: Enforced by
           type: string
-          description: Workers that go by it, of those that are there
           jsonPath: .status.enforcedBy
         - name: Message
           type: string
@@ -44,11 +44,12 @@ spec:
           jsonPath: .metadata.creationTimestamp
       schema:
         openAPIV3Schema:
-          title: KvorumAccess, schema revision 1
+          title: KvorumAccess, schema revision 2
           type: object
-          description: >-
-            Who may do what in a Kvorum cluster of the same namespace. Objects only allow, and what they allow to somebody adds up.
-          required: [spec]
+          description: Grants permissions in a KvorumCluster of the same namespace. Permissions are additive; there are no deny
+            rules.
+          required:
+            - spec
           properties:
             apiVersion:
               type: string
@@ -58,127 +59,139 @@ spec:
               type: object
             spec:
               type: object
-              required: [cluster, subjects, rules]
               properties:
                 cluster:
                   type: string
+                  description: Name of the KvorumCluster in the same namespace.
                   minLength: 1
                   maxLength: 40
-                  description: Name of the KvorumCluster.
                 subjects:
                   type: array
-                  maxItems: 256
-                  description: The clients that the rules apply to, each with one of these fields. An empty list grants nothing.
+                  description: The clients that the rules apply to. Each sets exactly one field. An empty list grants nothing.
                   items:
                     type: object
-                    minProperties: 1
-                    maxProperties: 1
                     properties:
+                      tokenSha256:
+                        type: string
+                        description: SHA-256 hash of a static token. `kvorum token new` generates a token and its hash.
+                        pattern: ^[0-9A-Fa-f]{64}$
                       serviceAccount:
                         type: object
-                        description: A pod with a token of this ServiceAccount for the audience kvorum. '*' stands for any.
-                        required: [namespace, name]
+                        description: A ServiceAccount token with the audience kvorum. '*' matches any namespace or name.
                         properties:
                           namespace:
                             type: string
-                            maxLength: 63
-                            pattern: ^(\*|[a-z0-9]([-a-z0-9]*[a-z0-9])?)$
+                            pattern: ^(\*|[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?)$
                           name:
                             type: string
-                            maxLength: 253
-                            pattern: ^(\*|[a-z0-9]([-.a-z0-9]*[a-z0-9])?)$
-                      tokenSha256:
-                        type: string
-                        pattern: ^[0-9A-Fa-f]{64}$
-                        description: Whoever has the token with this hash; `kvorum token new` makes both.
+                            pattern: ^(\*|[a-z0-9]([-.a-z0-9]{0,251}[a-z0-9])?)$
+                        required:
+                          - namespace
+                          - name
                       oidc:
                         type: object
-                        description: A person or a job with a token of an issuer of OpenID Connect.
-                        required: [issuer, claim, value]
+                        description: A token of an OpenID Connect issuer.
                         properties:
                           issuer:
                             type: string
-                            maxLength: 500
-                            pattern: ^https://[!-~]+$
+                            pattern: ^https://[!-~]{1,500}$
                           audience:
                             type: string
-                            minLength: 1
-                            maxLength: 253
-                            description: For whom the token is made; kvorum if nothing is given.
+                            description: The required token audience. Defaults to kvorum.
+                            pattern: ^[ -~]{1,253}$
                           claim:
                             type: string
-                            minLength: 1
-                            maxLength: 253
+                            description: Name of the claim to match.
+                            pattern: ^[ -~]{1,253}$
                           value:
                             type: string
-                            minLength: 1
-                            maxLength: 253
-                            description: What stands in the claim, or is among its values.
+                            description: The value that the claim must equal or, if it is a list, contain.
+                            pattern: ^[ -~]{1,253}$
+                        required:
+                          - issuer
+                          - claim
+                          - value
+                    minProperties: 1
+                    maxProperties: 1
+                  maxItems: 256
                 rules:
                   type: array
-                  maxItems: 256
-                  description: What each of them may do.
+                  description: The permissions that each subject is granted.
                   items:
                     type: object
-                    required: [verbs]
-                    x-kubernetes-validations:
-                      - rule: has(self.keys) || self.verbs.all(verb, verb == 'view')
-                        message: "keys are missing: ['*'] stands for all"
                     properties:
                       keys:
                         type: array
-                        maxItems: 256
-                        description: >-
-                          Keys, or with '*' at the end all that begin so. {namespace} stands for the namespace of the ServiceAccount
-                          that asks, and must not be followed by a lowercase letter, a digit, '-' or '*'.
+                        description: Exact keys, or prefixes followed by '*'. {namespace} is replaced by the namespace of the calling
+                          ServiceAccount, and must not be followed by a lowercase letter, a digit, '-' or '*'.
                         items:
                           type: string
                           maxLength: 1024
                           pattern: ^([^*]+\*?|\*)$
+                        maxItems: 256
                       verbs:
                         type: array
-                        maxItems: 4
+                        description: read, write and delete apply to keys. view grants access to the cluster status, not to keys.
                         items:
                           type: string
-                          enum: [read, write, delete, view]
+                          enum:
+                            - read
+                            - write
+                            - delete
+                            - view
+                        maxItems: 4
+                    required:
+                      - verbs
+                    x-kubernetes-validations:
+                      - rule: has(self.keys) || self.verbs.all(verb, verb == 'view')
+                        message: keys is required unless the only verb is view; ['*'] selects all keys
+                  maxItems: 256
                 limits:
                   type: object
-                  description: >-
-                    What each subject may ask for in a second, of all workers together, of which each gives its share. Where several
-                    objects limit somebody, the strictest counts.
+                  description: Rate limits per subject, in total across all workers. If several objects limit a subject, the lowest limit
+                    applies.
                   properties:
                     requestsPerSecond:
-                      type: integer
-                      format: int64
+                      x-kubernetes-int-or-string: true
+                      anyOf:
+                        - type: integer
+                        - type: string
+                      pattern: ^([0-9]{1,15})([kMG]|[KMG]i)?$
                       minimum: 1
                     bytesPerSecond:
                       x-kubernetes-int-or-string: true
                       anyOf:
                         - type: integer
                         - type: string
-                      pattern: ^[0-9]+([kMG]|[KMG]i)?$
-                      maxLength: 20
+                      pattern: ^([0-9]{1,15})([kMG]|[KMG]i)?$
+                      minimum: 1
+              required:
+                - cluster
+                - subjects
+                - rules
             status:
               type: object
               properties:
                 observedGeneration:
                   type: integer
                   format: int64
+                  minimum: 0
                 enforcedBy:
                   type: string
+                  description: Workers that enforce this object, out of all workers.
                 conditions:
                   type: array
-                  x-kubernetes-list-type: map
-                  x-kubernetes-list-map-keys: [type]
                   items:
                     type: object
-                    required: [type, status, reason, message, lastTransitionTime]
                     properties:
                       type:
                         type: string
                       status:
                         type: string
-                        enum: ['True', 'False', Unknown]
+                        enum:
+                          - 'True'
+                          - 'False'
+                          - Unknown
                       reason:
                         type: string
                       message:
@@ -186,6 +199,16 @@ spec:
                       observedGeneration:
                         type: integer
                         format: int64
+                        minimum: 0
                       lastTransitionTime:
                         type: string
                         format: date-time
+                    required:
+                      - type
+                      - status
+                      - reason
+                      - message
+                      - lastTransitionTime
+                  x-kubernetes-list-type: map
+                  x-kubernetes-list-map-keys:
+                    - type

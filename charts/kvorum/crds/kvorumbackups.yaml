@@ -1,12 +1,12 @@
-# The KvorumBackup CRD. Helm does not upgrade CRDs; the operator applies this file if the installed revision is lower.
-# After editing it, run `npm run generate` to update the revision and the digest.
+# Generated from operator/kubernetes/schemas by `npm run generate`. Do not edit.
+# Helm does not upgrade CRDs; the operator applies this file if the installed revision is lower.
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata:
   name: kvorumbackups.kvorum.dev
   annotations:
-    kvorum.dev/schema-revision: '1'
-    kvorum.dev/schema-digest: '7ec0d989f0c49b9e'
+    kvorum.dev/schema-revision: '2'
+    kvorum.dev/schema-digest: d0170ee1c2bfa767
   labels:
     app.kubernetes.io/name: kvorum
     app.kubernetes.io/component: definition
@@ -15,10 +15,11 @@ spec:
   scope: Namespaced
   names:
     kind: KvorumBackup
-    listKind: KvorumBackupList
     plural: kvorumbackups
+    shortNames:
+      - kvb
+    listKind: KvorumBackupList
     singular: kvorumbackup
-    shortNames: [kvb]
   versions:
     - name: v1alpha1
       served: true
@@ -29,10 +30,9 @@ spec:
         - name: Phase
           type: string
           jsonPath: .status.phase
-        - name: Instant
+        - name: Recovery Point
           type: string
-          description: The moment that it shows
-          jsonPath: .status.instant
+          jsonPath: .status.recoveryPoint
         - name: Partitions
           type: string
           jsonPath: .status.progress
@@ -47,10 +47,11 @@ spec:
           jsonPath: .metadata.creationTimestamp
       schema:
         openAPIV3Schema:
-          title: KvorumBackup, schema revision 1
+          title: KvorumBackup, schema revision 2
           type: object
-          description: One backup of a KvorumCluster. Deleting it deletes no data.
-          required: [spec]
+          description: A backup of a KvorumCluster. Deleting this object leaves the backup to the retention policy.
+          required:
+            - spec
           properties:
             apiVersion:
               type: string
@@ -60,58 +61,73 @@ spec:
               type: object
             spec:
               type: object
-              required: [cluster]
-              x-kubernetes-validations:
-                - rule: self == oldSelf
-                  message: 'a backup cannot be changed: make another one'
               properties:
                 cluster:
                   type: string
+                  description: Name of the KvorumCluster in the same namespace.
                   maxLength: 40
-                  description: The KvorumCluster, in this namespace.
-                deadline:
+                timeout:
                   type: string
+                  description: Time after which an unfinished backup fails. Defaults to 6h.
                   maxLength: 16
                   pattern: ^[0-9]+(ms|s|m|h)$
-                  description: After so long it has failed; 6h if nothing is given.
+                retainUntil:
+                  type: string
+                  description: Retention does not delete the backup before this time. If unset, a manual backup is retained while this
+                    object exists.
+                  maxLength: 40
+                  format: date-time
+                deadline:
+                  type: string
+                  description: 'Deprecated: use timeout.'
+                  maxLength: 16
+                  pattern: ^[0-9]+(ms|s|m|h)$
                 keepUntil:
                   type: string
-                  format: date-time
+                  description: 'Deprecated: use retainUntil.'
                   maxLength: 40
-                  description: Retention does not delete the backup before this time. If unset, a manual backup is retained while this object exists.
+                  format: date-time
+              required:
+                - cluster
+              x-kubernetes-validations:
+                - rule: self == oldSelf
+                  message: the spec of a KvorumBackup cannot be changed; create a new object
+                - rule: '!(has(self.timeout) && has(self.deadline))'
+                  message: deadline is the deprecated name of timeout; set only one of them
+                - rule: '!(has(self.retainUntil) && has(self.keepUntil))'
+                  message: keepUntil is the deprecated name of retainUntil; set only one of them
             status:
               type: object
               properties:
                 phase:
                   type: string
-                  description: Pending, Running, Checking; then Good, Partial or Failed for good.
+                  description: The current stage or, once completedAt is set, the outcome.
                 message:
                   type: string
-                id:
+                recoveryPoint:
                   type: string
-                  description: Its name within the target.
-                instant:
-                  type: string
+                  description: The point in time at which the data is consistent.
                 startedAt:
                   type: string
-                endedAt:
+                completedAt:
                   type: string
+                  description: When the operation succeeded or failed.
                 progress:
                   type: string
-                size:
-                  type: string
+                  description: Completed partitions, out of all partitions.
                 conditions:
                   type: array
-                  x-kubernetes-list-type: map
-                  x-kubernetes-list-map-keys: [type]
                   items:
                     type: object
-                    required: [type, status]
                     properties:
                       type:
                         type: string
                       status:
                         type: string
+                        enum:
+                          - 'True'
+                          - 'False'
+                          - Unknown
                       reason:
                         type: string
                       message:
@@ -119,5 +135,28 @@ spec:
                       observedGeneration:
                         type: integer
                         format: int64
+                        minimum: 0
                       lastTransitionTime:
                         type: string
+                        format: date-time
+                    required:
+                      - type
+                      - status
+                      - reason
+                      - message
+                      - lastTransitionTime
+                  x-kubernetes-list-type: map
+                  x-kubernetes-list-map-keys:
+                    - type
+                id:
+                  type: string
+                  description: ID of the backup in the target.
+                size:
+                  type: string
+                  description: Amount of data written.
+                instant:
+                  type: string
+                  description: 'Deprecated: use recoveryPoint.'
+                endedAt:
+                  type: string
+                  description: 'Deprecated: use completedAt.'

@@ -1,12 +1,12 @@
-# The KvorumBackupSchedule CRD. Helm does not upgrade CRDs; the operator applies this file if the installed revision is lower.
-# After editing it, run `npm run generate` to update the revision and the digest.
+# Generated from operator/kubernetes/schemas by `npm run generate`. Do not edit.
+# Helm does not upgrade CRDs; the operator applies this file if the installed revision is lower.
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata:
   name: kvorumbackupschedules.kvorum.dev
   annotations:
-    kvorum.dev/schema-revision: '1'
-    kvorum.dev/schema-digest: '13c7be36cdecfc3a'
+    kvorum.dev/schema-revision: '2'
+    kvorum.dev/schema-digest: 4739f1b87db64085
   labels:
     app.kubernetes.io/name: kvorum
     app.kubernetes.io/component: definition
@@ -15,10 +15,11 @@ spec:
   scope: Namespaced
   names:
     kind: KvorumBackupSchedule
-    listKind: KvorumBackupScheduleList
     plural: kvorumbackupschedules
+    shortNames:
+      - kvbs
+    listKind: KvorumBackupScheduleList
     singular: kvorumbackupschedule
-    shortNames: [kvbs]
   versions:
     - name: v1alpha1
       served: true
@@ -31,23 +32,23 @@ spec:
           jsonPath: .spec.schedule
         - name: Last
           type: string
-          jsonPath: .status.lastTime
+          jsonPath: .status.lastScheduleTime
         - name: Next
           type: string
-          jsonPath: .status.nextTime
+          jsonPath: .status.nextScheduleTime
         - name: Tested
           type: string
-          description: When a backup was restored last to try it
-          jsonPath: .status.testedTime
+          jsonPath: .status.lastSuccessfulTestTime
         - name: Message
           type: string
           jsonPath: .status.message
       schema:
         openAPIV3Schema:
-          title: KvorumBackupSchedule, schema revision 1
+          title: KvorumBackupSchedule, schema revision 2
           type: object
-          description: Makes KvorumBackups of a KvorumCluster, and deletes old ones.
-          required: [spec]
+          description: Creates KvorumBackup objects on a schedule, and deletes expired backups.
+          required:
+            - spec
           properties:
             apiVersion:
               type: string
@@ -58,39 +59,38 @@ spec:
               properties:
                 name:
                   type: string
-                  # Names of its backups are made from it.
                   maxLength: 50
             spec:
               type: object
-              required: [cluster, schedule]
               properties:
                 cluster:
                   type: string
+                  description: Name of the KvorumCluster in the same namespace.
                   maxLength: 40
-                  description: The KvorumCluster, in this namespace.
                 schedule:
                   type: string
+                  description: The schedule in cron format, such as "17 3 * * *".
                   maxLength: 100
-                  description: When, as cron writes it.
                 timeZone:
                   type: string
+                  description: Time zone, such as Europe/Berlin. Defaults to UTC.
                   maxLength: 64
-                  description: Like Europe/Berlin; UTC if nothing is given.
-                deadline:
+                timeout:
                   type: string
+                  description: Time after which an unfinished backup fails. Defaults to 6h.
                   maxLength: 16
                   pattern: ^[0-9]+(ms|s|m|h)$
-                  description: After so long a backup has failed; 6h if nothing is given.
                 suspend:
                   type: boolean
-                keep:
+                  description: If true, no backups are created. Retention still applies.
+                retention:
                   type: object
-                  description: >-
-                    Of each kind, the newest good backup of so many hours, days, weeks, months or years that have one. The newest
-                    good one always stays.
+                  description: 'Retention policy. For example, daily: 7 retains the latest successful backup of each of the last 7 days
+                    that have one. The latest successful backup is always retained. If unset, all are retained.'
                   properties:
                     last:
                       type: integer
+                      description: Number of most recent successful backups to retain.
                       format: int32
                       minimum: 0
                       maximum: 1000
@@ -121,36 +121,123 @@ spec:
                       maximum: 1000
                 testRestore:
                   type: object
-                  description: A Job restores the newest good backup into a store that is thrown away.
-                  required: [every]
+                  description: Periodically runs a Job that restores the latest successful backup into a temporary cluster.
                   properties:
-                    every:
+                    interval:
                       type: string
+                      description: Interval between test restores, such as 12h or 7d.
                       maxLength: 6
                       pattern: ^[1-9][0-9]*(h|d)$
-                      description: Like 7d.
-                    identity:
+                    decryptionKey:
                       type: object
-                      description: For backups that are encrypted.
-                      required: [secretName]
+                      description: The key for encrypted backups. Only the test restore Job mounts it.
                       properties:
                         secretName:
                           type: string
+                          description: Name of a Secret that contains the age private key, under any key.
                           maxLength: 253
-                          description: A Secret with the private key of age, which the Job alone gets.
+                      required:
+                        - secretName
+                    every:
+                      type: string
+                      description: 'Deprecated: use interval.'
+                      maxLength: 6
+                      pattern: ^[1-9][0-9]*(h|d)$
+                    identity:
+                      type: object
+                      description: 'Deprecated: use decryptionKey.'
+                      properties:
+                        secretName:
+                          type: string
+                          description: Name of a Secret that contains the age private key, under any key.
+                          maxLength: 253
+                      required:
+                        - secretName
+                  x-kubernetes-validations:
+                    - rule: (has(self.interval) || has(self.every))
+                      message: interval is required
+                    - rule: '!(has(self.interval) && has(self.every))'
+                      message: every is the deprecated name of interval; set only one of them
+                    - rule: '!(has(self.decryptionKey) && has(self.identity))'
+                      message: identity is the deprecated name of decryptionKey; set only one of them
+                deadline:
+                  type: string
+                  description: 'Deprecated: use timeout.'
+                  maxLength: 16
+                  pattern: ^[0-9]+(ms|s|m|h)$
+                keep:
+                  type: object
+                  description: 'Deprecated: use retention.'
+                  properties:
+                    last:
+                      type: integer
+                      description: Number of most recent successful backups to retain.
+                      format: int32
+                      minimum: 0
+                      maximum: 1000
+                    hourly:
+                      type: integer
+                      format: int32
+                      minimum: 0
+                      maximum: 1000
+                    daily:
+                      type: integer
+                      format: int32
+                      minimum: 0
+                      maximum: 1000
+                    weekly:
+                      type: integer
+                      format: int32
+                      minimum: 0
+                      maximum: 1000
+                    monthly:
+                      type: integer
+                      format: int32
+                      minimum: 0
+                      maximum: 1000
+                    yearly:
+                      type: integer
+                      format: int32
+                      minimum: 0
+                      maximum: 1000
+              required:
+                - cluster
+                - schedule
+              x-kubernetes-validations:
+                - rule: '!(has(self.timeout) && has(self.deadline))'
+                  message: deadline is the deprecated name of timeout; set only one of them
+                - rule: '!(has(self.retention) && has(self.keep))'
+                  message: keep is the deprecated name of retention; set only one of them
             status:
               type: object
               properties:
-                testedTime:
+                lastScheduleTime:
                   type: string
-                  description: When a backup could be restored last.
-                testTriedTime:
+                  description: The scheduled time of the last backup.
+                nextScheduleTime:
                   type: string
-                testMessage:
-                  type: string
-                lastTime:
-                  type: string
-                nextTime:
-                  type: string
+                  description: The scheduled time of the next backup.
                 message:
                   type: string
+                  description: Why the schedule is invalid; empty if it is valid.
+                lastTestTime:
+                  type: string
+                  description: When the last test restore succeeded or failed.
+                lastSuccessfulTestTime:
+                  type: string
+                  description: When a test restore last succeeded.
+                testMessage:
+                  type: string
+                  description: The result of the last test restore.
+                lastTime:
+                  type: string
+                  description: 'Deprecated: use lastScheduleTime.'
+                nextTime:
+                  type: string
+                  description: 'Deprecated: use nextScheduleTime.'
+                testTriedTime:
+                  type: string
+                  description: 'Deprecated: use lastTestTime.'
+                testedTime:
+                  type: string
+                  description: 'Deprecated: use lastSuccessfulTestTime.'

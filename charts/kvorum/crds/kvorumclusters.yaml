@@ -1,12 +1,12 @@
-# The KvorumCluster CRD. Helm does not upgrade CRDs; the operator applies this file if the installed revision is lower.
-# After editing it, run `npm run generate` to update the revision and the digest.
+# Generated from operator/kubernetes/schemas by `npm run generate`. Do not edit.
+# Helm does not upgrade CRDs; the operator applies this file if the installed revision is lower.
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata:
   name: kvorumclusters.kvorum.dev
   annotations:
-    kvorum.dev/schema-revision: '3'
-    kvorum.dev/schema-digest: '178c5796346f7227'
+    kvorum.dev/schema-revision: '4'
+    kvorum.dev/schema-digest: ea45dd078d9ae9b2
   labels:
     app.kubernetes.io/name: kvorum
     app.kubernetes.io/component: definition
@@ -15,11 +15,13 @@ spec:
   scope: Namespaced
   names:
     kind: KvorumCluster
-    listKind: KvorumClusterList
     plural: kvorumclusters
+    shortNames:
+      - kv
+    categories:
+      - all
+    listKind: KvorumClusterList
     singular: kvorumcluster
-    shortNames: [kv]
-    categories: [all]
   versions:
     - name: v1alpha1
       served: true
@@ -36,36 +38,34 @@ spec:
           jsonPath: .status.phase
         - name: Ready
           type: string
-          description: Workers that are ready, of those that should be there
           jsonPath: .status.ready
         - name: Available
           type: string
           jsonPath: .status.conditions[?(@.type=="Available")].status
         - name: Replicated
           type: string
-          description: Partitions that have all their replicas, of all
           jsonPath: .status.replicated
         - name: Message
           type: string
-          description: What is being done, and what it waits for
           jsonPath: .status.message
         - name: Ring
           type: integer
-          priority: 1
           jsonPath: .status.ringVersion
+          priority: 1
         - name: Image
           type: string
-          priority: 1
           jsonPath: .status.image
+          priority: 1
         - name: Age
           type: date
           jsonPath: .metadata.creationTimestamp
       schema:
         openAPIV3Schema:
-          title: KvorumCluster, schema revision 3
+          title: KvorumCluster, schema revision 4
           type: object
-          description: A Kvorum cluster; a fault-tolerant key-value store whose workers, volumes and repairs the operator looks after.
-          required: [spec]
+          description: 'A Kvorum cluster: a replicated key-value store whose workers and volumes the operator manages.'
+          required:
+            - spec
           properties:
             apiVersion:
               type: string
@@ -76,226 +76,222 @@ spec:
               properties:
                 name:
                   type: string
-                  # Names of its pods and Services are made from it.
                   maxLength: 40
                   pattern: ^[a-z]([-a-z0-9]*[a-z0-9])?$
             spec:
               type: object
-              description: What is wanted.
-              x-kubernetes-validations:
-                - rule: '!has(self.replicationFactor) || self.workers >= self.replicationFactor'
-                  message: >-
-                    workers must be at least replicationFactor: each replica of a partition lives on a worker of its own,
-                    so with fewer workers the data could not be kept as often as asked for
-                - rule: self.partitions == oldSelf.partitions
-                  message: >-
-                    partitions cannot be changed: keys belong to partitions by their hash, and another number would look for
-                    every key in the wrong place
-                - rule: >-
-                    (has(self.replicationFactor) ? self.replicationFactor : self.workers) >= 3 ||
-                    (has(self.replicationFactor) ? self.replicationFactor : self.workers) >=
-                    (has(oldSelf.replicationFactor) ? oldSelf.replicationFactor : oldSelf.workers)
-                  message: >-
-                    the number of copies (replicationFactor or, where none is given, as many as workers up to 3) cannot be
-                    lowered below 3: the loss of a single worker could then cost data, or stop writes
-                - rule: self.heartbeat.timeoutMs >= 2 * self.heartbeat.intervalMs
-                  message: >-
-                    heartbeat.timeoutMs must be at least twice heartbeat.intervalMs: one late heartbeat must not look like a
-                    dead worker
-                - rule: self.replacementDelaySeconds * 1000 > self.heartbeat.timeoutMs
-                  message: >-
-                    replacementDelaySeconds must be longer than heartbeat.timeoutMs: a worker is missed before it is replaced
+              description: The desired state of the cluster.
               properties:
                 workers:
                   type: integer
+                  description: Number of workers. When scaling down, workers are drained before they are removed.
                   format: int32
+                  default: 4
                   minimum: 1
                   maximum: 1000
-                  default: 4
-                  description: How many workers. Fewer than before are drained first, then removed.
                 replicationFactor:
                   type: integer
+                  description: Number of replicas of each partition. Defaults to the number of workers, up to 3. It can be raised at any
+                    time, but not lowered below 3.
                   format: int32
-                  enum: [1, 3, 5, 7]
-                  description: >-
-                    How many workers hold each partition; as many as there are, up to 3, if nothing is given. It can be raised
-                    at any time, and lowered to no less than 3.
+                  enum:
+                    - 1
+                    - 3
+                    - 5
+                    - 7
                 partitions:
                   type: integer
+                  description: Number of partitions. It must be a power of two, and cannot be changed.
                   format: int32
-                  minimum: 1
-                  maximum: 4096
                   default: 256
-                  description: Into how many parts the keys are divided; a power of two, fixed at creation.
                   x-kubernetes-validations:
                     - rule: self in [1, 2, 4, 8, 16, 32, 64, 128, 256, 512, 1024, 2048, 4096]
-                      message: 'partitions must be a power of two: the hash of a key is cut into equal parts by its leading bits'
+                      message: partitions must be a power of two
+                  minimum: 1
+                  maximum: 4096
                 image:
                   type: string
+                  description: Worker image. Defaults to the operator's image. Changing it starts a rolling upgrade.
                   minLength: 1
                   maxLength: 500
-                  description: Image of the workers; the operator's own if nothing is given. Another one upgrades them, one at a time.
                 imagePullPolicy:
                   type: string
-                  enum: [Always, IfNotPresent, Never]
                   default: IfNotPresent
+                  enum:
+                    - Always
+                    - IfNotPresent
+                    - Never
                 imagePullSecrets:
                   type: array
                   maxItems: 16
                   items:
                     type: object
-                    required: [name]
                     properties:
                       name:
                         type: string
                         maxLength: 253
+                    required:
+                      - name
                 storage:
                   type: object
+                  description: The persistent volume of each worker. Volumes are retained when the cluster is deleted.
                   default: {}
-                  description: The volume of each worker. Volumes stay when the cluster is deleted.
-                  x-kubernetes-validations:
-                    - rule: >-
-                        (has(self.className) ? self.className : '') == (has(oldSelf.className) ? oldSelf.className : '')
-                      message: >-
-                        storage.className cannot be changed: the volumes exist already, and their class cannot be changed
-                        under them
                   properties:
                     size:
+                      description: Size of each volume. Volumes expand if the StorageClass allows it, and never shrink.
                       x-kubernetes-int-or-string: true
                       anyOf:
                         - type: integer
                         - type: string
-                      pattern: ^[0-9]+(\.[0-9]+)?([kMGTPE]|[KMGTPE]i)?$
-                      maxLength: 32
                       default: 10Gi
-                      description: Volumes grow to it where the storage class can, and never shrink.
+                      maxLength: 32
                       x-kubernetes-validations:
                         - rule: quantity(string(self)).isGreaterThan(quantity('0'))
-                          message: storage.size must be above 0
+                          message: storage.size must be greater than 0
+                      pattern: ^[0-9]+(\.[0-9]+)?([kMGTPE]|[KMGTPE]i)?$
                     className:
                       type: string
+                      description: StorageClass of the volumes. Defaults to the default class.
                       maxLength: 253
-                      description: The cluster's default class if nothing is given.
+                  x-kubernetes-validations:
+                    - rule: "(has(self.className) ? self.className : '') == (has(oldSelf.className) ? oldSelf.className : '')"
+                      message: storage.className cannot be changed, because existing volumes cannot move to another class
                 resources:
                   type: object
-                  description: Of the workers' containers, as in a pod.
+                  description: Resource requests and limits of the worker containers.
                   properties:
                     requests:
                       type: object
-                      maxProperties: 16
                       additionalProperties:
                         x-kubernetes-int-or-string: true
                         anyOf:
                           - type: integer
                           - type: string
                         pattern: ^[0-9]+(\.[0-9]+)?([eE][0-9]+|[numkMGTPE]|[KMGTPE]i)?$
+                      maxProperties: 16
                     limits:
                       type: object
-                      maxProperties: 16
                       additionalProperties:
                         x-kubernetes-int-or-string: true
                         anyOf:
                           - type: integer
                           - type: string
                         pattern: ^[0-9]+(\.[0-9]+)?([eE][0-9]+|[numkMGTPE]|[KMGTPE]i)?$
+                      maxProperties: 16
                 heartbeat:
                   type: object
+                  description: Failure detection.
                   default: {}
                   properties:
                     intervalMs:
                       type: integer
+                      description: Interval between the heartbeats of a worker, in milliseconds.
                       format: int32
+                      default: 500
                       minimum: 50
                       maximum: 60000
-                      default: 500
-                      description: How often a worker reports.
                     timeoutMs:
                       type: integer
+                      description: Time without a heartbeat after which a worker is probed, in milliseconds.
                       format: int32
+                      default: 1500
                       minimum: 100
                       maximum: 600000
-                      default: 1500
-                      description: Silence after which a worker is suspected and probed.
                 replacementDelaySeconds:
                   type: integer
+                  description: How long a worker can be unreachable before its replicas are rebuilt on other workers.
                   format: int32
+                  default: 60
                   minimum: 5
                   maximum: 86400
-                  default: 60
-                  description: How long a worker may be away before its replicas are rebuilt elsewhere.
                 rebalance:
                   type: object
+                  description: Limits for rebuilding and moving replicas.
                   default: {}
                   properties:
-                    maxConcurrentCopies:
+                    maxConcurrentTransfers:
                       type: integer
+                      description: Maximum number of concurrent snapshot transfers. Defaults to 8.
                       format: int32
                       minimum: 1
                       maximum: 1000
-                      default: 8
-                      description: Full copies of partitions at once.
                     maxBytesPerSecond:
                       type: integer
+                      description: Maximum snapshot transfer rate per worker, in bytes per second.
                       format: int64
+                      default: 67108864
                       minimum: 65536
                       maximum: 1099511627776
-                      default: 67108864
-                      description: Bytes per second of full copies, per worker.
+                    maxConcurrentCopies:
+                      type: integer
+                      description: 'Deprecated: use maxConcurrentTransfers.'
+                      format: int32
+                      minimum: 1
+                      maximum: 1000
                 paused:
                   type: boolean
+                  description: If true, no objects are changed and no workers restarted. Failover and repair continue.
                   default: false
-                  description: No object is changed and no worker restarted; failover and repair go on.
-                acceptLoss:
+                acceptDataLoss:
                   type: string
+                  description: Confirms the loss of data that no remaining volume contains. Set it to the token shown in status.message. A
+                    token applies only to that loss, so it is safe to leave it set.
                   maxLength: 9
                   pattern: ^([0-9a-f]{4}-[0-9a-f]{4})?$
-                  description: Accepts that data is lost which no disk holds any more, by the code that status.message tells. It stands for just that loss, and can stay here.
                 allowedHosts:
                   type: array
+                  description: Host names, in addition to localhost, that are accepted in requests to a pod's loopback address, such as
+                    those of a port-forward or some service meshes. '*' accepts any host.
                   maxItems: 32
-                  description: >-
-                    Names besides localhost by which a worker answers requests that reach it over its loopback address, as
-                    those of a port-forward and of some service meshes do; '*' for any.
                   items:
                     type: string
                     maxLength: 253
                     pattern: ^(\*|[A-Za-z0-9_.-]+)$
                 allowedOrigins:
                   type: array
+                  description: Origins that may call the API from a browser, such as https://app.example. '*' allows any.
                   maxItems: 32
-                  description: Other sites whose pages may use the workers' interface in a browser, like https://app.example; '*' for any.
                   items:
                     type: string
                     maxLength: 253
                     pattern: ^(\*|[A-Za-z][A-Za-z0-9+.-]*://[^\s/?#,@]+)$
                 clients:
                   type: object
-                  description: Client authentication and TLS. The defaults are auth=enforce and tls=required.
+                  description: Client authentication and TLS.
                   properties:
                     auth:
                       type: string
-                      enum: [open, observe, enforce]
-                      description: >-
-                        open: whoever reaches the store may do everything. observe: the same, and metrics and the audit log tell
-                        who would be refused. enforce: only what KvorumAccess objects allow.
+                      description: 'Authentication mode. enforce (default): only requests that a KvorumAccess grants are allowed. permissive:
+                        all requests are allowed, and metrics and the audit log report those that enforce would reject.
+                        disabled: all requests are allowed. Deprecated values: open (use disabled), observe (use
+                        permissive).'
+                      enum:
+                        - disabled
+                        - permissive
+                        - enforce
+                        - open
+                        - observe
                     audit:
                       type: string
-                      enum: [none, denied, writes, all]
-                      description: >-
-                        What workers write into their log of requests, while clients are asked who they are: those that were refused,
-                        if nothing is given; besides them those that changed something, or all.
+                      description: 'Requests that workers write to the audit log, unless auth is disabled: none, denied (default), writes
+                        (denied requests and writes) or all.'
+                      enum:
+                        - none
+                        - denied
+                        - writes
+                        - all
                     tls:
                       type: string
-                      enum: [none, optional, required]
-                      description: >-
-                        none: clients speak in plain. optional: as each likes, on the same port, and a metric and the log tell who
-                        speaks in plain. required: by TLS alone. It can be changed at any time.
+                      description: 'TLS mode of the client port. required (default): TLS only. optional: TLS and plaintext on the same port;
+                        metrics and logs report plaintext clients. none: plaintext only.'
+                      enum:
+                        - none
+                        - optional
+                        - required
                     issuerRef:
                       type: object
-                      description: >-
-                        The issuer that cert-manager asks for the certificate that clients see. Without it the operator makes one,
-                        and an authority for it.
-                      required: [name]
+                      description: The cert-manager issuer of the serving certificate. If unset, the operator creates a CA and issues the
+                        certificate.
                       properties:
                         name:
                           type: string
@@ -303,128 +299,177 @@ spec:
                           maxLength: 253
                         kind:
                           type: string
+                          description: Issuer (default) or ClusterIssuer.
                           maxLength: 253
-                          description: Issuer if nothing is given, or ClusterIssuer.
                         group:
                           type: string
+                          description: API group of the issuer. Defaults to cert-manager.io.
                           maxLength: 253
-                    names:
+                      required:
+                        - name
+                    extraSANs:
                       type: array
+                      description: DNS names and IP addresses to add to the serving certificate, in addition to those of the Service.
                       maxItems: 32
-                      description: Names and addresses by which clients reach the store besides those of its Service, for the certificate.
                       items:
                         type: string
-                        minLength: 1
+                        maxLength: 253
+                        pattern: ^(\*\.)?[A-Za-z0-9_.:-]+$
+                    allowUnauthenticatedLoopback:
+                      type: boolean
+                      description: If true (default), requests to a pod's loopback address, such as those of kubectl port-forward, need
+                        neither a token nor TLS. Set it to false if a service mesh forwards traffic to that address.
+                    names:
+                      type: array
+                      description: 'Deprecated: use extraSANs.'
+                      maxItems: 32
+                      items:
+                        type: string
                         maxLength: 253
                         pattern: ^(\*\.)?[A-Za-z0-9_.:-]+$
                     localDoor:
                       type: boolean
-                      description: >-
-                        false: requests over a pod's own loopback address, as those of kubectl port-forward, need a token and TLS too.
-                        Needed beside service meshes that hand requests from outside to that address.
-                reads:
+                      description: 'Deprecated: use allowUnauthenticatedLoopback.'
+                  x-kubernetes-validations:
+                    - rule: '!(has(self.extraSANs) && has(self.names))'
+                      message: names is the deprecated name of extraSANs; set only one of them
+                    - rule: '!(has(self.allowUnauthenticatedLoopback) && has(self.localDoor))'
+                      message: localDoor is the deprecated name of allowUnauthenticatedLoopback; set only one of them
+                readMode:
                   type: string
-                  enum: [lease, confirmed]
-                  description: >-
-                    What lets a worker answer reads. lease, the default: at once. confirmed: a quorum is asked first, for virtual
-                    machines that may be paused without noticing.
+                  description: 'How a primary keeps reads linearizable. lease (default): it serves reads under a read lease. quorum: it
+                    confirms each read with a quorum, which is slower but safe if virtual machines are paused.'
+                  enum:
+                    - lease
+                    - quorum
                 backup:
                   type: object
-                  description: Where KvorumBackups go. Without it none can be made.
+                  description: Backup settings. A KvorumBackup fails unless a target is set.
                   properties:
                     target:
                       type: object
-                      x-kubernetes-validations:
-                        - rule: '!has(self.s3) || !has(self.claim)'
-                          message: backup.target must name either a bucket (s3) or a volume (claim)
+                      description: Where backups are stored.
                       properties:
-                        claim:
-                          type: object
-                          required: [name]
-                          description: >-
-                            A PersistentVolumeClaim of this namespace, of any access mode. It is lost with the cluster: not for the only copy.
-                          properties:
-                            name:
-                              type: string
-                              minLength: 1
-                              maxLength: 253
-                            folder:
-                              type: string
-                              maxLength: 512
-                              description: In the volume; its top if nothing is given.
                         s3:
                           type: object
-                          description: A bucket of AWS, or of another server that speaks S3.
-                          required: [bucket]
+                          description: An Amazon S3 or S3-compatible bucket.
                           properties:
                             bucket:
                               type: string
+                              minLength: 3
                               maxLength: 63
                               pattern: ^[a-z0-9][a-z0-9.-]{1,61}[a-z0-9]$
                             prefix:
                               type: string
-                              maxLength: 255
-                              description: Before all names.
+                              description: Prefix of all object names.
+                              maxLength: 512
                             region:
                               type: string
-                              maxLength: 63
+                              maxLength: 64
                             endpoint:
                               type: string
-                              maxLength: 255
+                              description: URL of an S3-compatible server. Defaults to AWS.
+                              maxLength: 512
                               pattern: ^https?://[^\s]+$
-                              description: Of a server other than AWS.
+                          required:
+                            - bucket
+                        persistentVolumeClaim:
+                          type: object
+                          description: A volume. It can be lost together with the Kubernetes cluster, so keep another copy elsewhere.
+                          properties:
+                            claimName:
+                              type: string
+                              description: Name of a PVC in the same namespace. Any access mode works.
+                              minLength: 1
+                              maxLength: 253
+                            subPath:
+                              type: string
+                              description: Directory within the volume. Defaults to its root.
+                              maxLength: 512
+                          required:
+                            - claimName
+                        claim:
+                          type: object
+                          description: 'Deprecated: use persistentVolumeClaim.'
+                          properties:
+                            name:
+                              type: string
+                              description: Name of a PVC in the same namespace. Any access mode works.
+                              minLength: 1
+                              maxLength: 253
+                            folder:
+                              type: string
+                              description: Directory within the volume. Defaults to its root.
+                              maxLength: 512
+                          required:
+                            - name
+                      x-kubernetes-validations:
+                        - rule: '!has(self.s3) || !(has(self.persistentVolumeClaim) || has(self.claim))'
+                          message: backup.target must specify either s3 or persistentVolumeClaim, not both
+                        - rule: '!(has(self.persistentVolumeClaim) && has(self.claim))'
+                          message: claim is the deprecated name of persistentVolumeClaim; set only one of them
                     credentials:
                       type: object
                       properties:
                         secretName:
                           type: string
+                          description: Name of a Secret with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY. It is reread for each backup. Defaults
+                            to the pods' cloud identity.
                           maxLength: 253
-                          description: >-
-                            A Secret with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, read anew with each backup; the identity
-                            of the pods if nothing is given.
                     encryption:
                       type: object
-                      description: Without it whoever can read the target can read all values.
+                      description: Backup encryption. Without it, read access to the target reveals all keys and values.
                       properties:
                         recipients:
                           type: array
+                          description: The age public keys to encrypt to. Any of their private keys can decrypt the backups.
                           maxItems: 16
-                          description: >-
-                            Public keys of age. Whoever has the private key of any of them can read the backups; the store itself cannot.
                           items:
                             type: string
                             maxLength: 62
                             pattern: ^age1[02-9ac-hj-np-z]{58}$
+                    logArchive:
+                      type: object
+                      description: Continuous archiving of committed writes to the backup target.
+                      properties:
+                        interval:
+                          type: string
+                          description: Interval between restore points, which is the recovery point objective. Defaults to 60s.
+                          maxLength: 16
+                          pattern: ^[0-9]+(s|m|h)$
+                        retention:
+                          type: string
+                          description: How far back point-in-time recovery is possible. Defaults to 7d. With 0s, only backups can be restored.
+                          maxLength: 16
+                          pattern: ^[0-9]+(s|m|h|d)$
                     log:
                       type: object
-                      description: What was written since the last backup, which goes to the same target.
+                      description: 'Deprecated: use logArchive.'
                       properties:
                         every:
                           type: string
+                          description: Interval between restore points, which is the recovery point objective. Defaults to 60s.
                           maxLength: 16
                           pattern: ^[0-9]+(s|m|h)$
-                          description: So much can be lost if all disks are; 60s if nothing is given.
                         keep:
                           type: string
+                          description: How far back point-in-time recovery is possible. Defaults to 7d. With 0s, only backups can be restored.
                           maxLength: 16
                           pattern: ^[0-9]+(s|m|h|d)$
-                          description: Any instant of so long can be restored; 7d if nothing is given, and 0s for only those of the backups.
+                  x-kubernetes-validations:
+                    - rule: '!(has(self.logArchive) && has(self.log))'
+                      message: log is the deprecated name of logArchive; set only one of them
                 restore:
                   type: object
-                  description: >-
-                    The backup that a new store is made from, as it was at one instant. It counts only while there is neither a
-                    ring nor data, so it can stay here.
+                  description: Creates the cluster from a backup. It has no effect on an existing cluster, so it is safe to leave it set.
                   properties:
-                    target:
+                    source:
                       type: object
-                      description: Where the backups are.
-                      x-kubernetes-validations:
-                        - rule: has(self.s3) != has(self.claim)
-                          message: restore.target must name either a bucket (s3) or a volume (claim)
+                      description: Where the backups are stored.
                       properties:
                         s3:
                           type: object
-                          required: [bucket]
+                          description: An Amazon S3 or S3-compatible bucket.
                           properties:
                             bucket:
                               type: string
@@ -432,79 +477,162 @@ spec:
                               maxLength: 63
                             prefix:
                               type: string
+                              description: Prefix of all object names.
                               maxLength: 512
                             region:
                               type: string
                               maxLength: 64
                             endpoint:
                               type: string
+                              description: URL of an S3-compatible server. Defaults to AWS.
                               maxLength: 512
-                              description: Of a server other than AWS.
+                          required:
+                            - bucket
+                        persistentVolumeClaim:
+                          type: object
+                          properties:
+                            claimName:
+                              type: string
+                              description: Name of a PVC in the same namespace. Any access mode works.
+                              minLength: 1
+                              maxLength: 253
+                            subPath:
+                              type: string
+                              description: Directory within the volume. Defaults to its root.
+                              maxLength: 512
+                          required:
+                            - claimName
+                      x-kubernetes-validations:
+                        - rule: has(self.s3) != has(self.persistentVolumeClaim)
+                          message: restore.source must specify exactly one of s3 and persistentVolumeClaim
+                    credentials:
+                      type: object
+                      description: Credentials for the source. Defaults to backup.credentials, or the pods' cloud identity.
+                      properties:
+                        secretName:
+                          type: string
+                          description: Name of a Secret with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY.
+                          maxLength: 253
+                      required:
+                        - secretName
+                    decryptionKey:
+                      type: object
+                      description: The key for encrypted backups. Pods mount it only until the cluster has been restored.
+                      properties:
+                        secretName:
+                          type: string
+                          description: Name of a Secret that contains the age private key, under any key.
+                          maxLength: 253
+                      required:
+                        - secretName
+                    sourceCluster:
+                      type: string
+                      description: The cluster that was backed up, as NAMESPACE/NAME. Required if the source has several.
+                      maxLength: 128
+                    backupID:
+                      type: string
+                      description: ID of the backup, such as 2026-12-18T03-17-02Z. Defaults to the latest complete backup.
+                      maxLength: 512
+                    targetTime:
+                      type: string
+                      description: The point in time to restore, such as 2026-12-18T14:03:00Z. Defaults to the latest recovery point.
+                      maxLength: 40
+                      format: date-time
+                    target:
+                      type: object
+                      description: 'Deprecated: use source.'
+                      properties:
+                        s3:
+                          type: object
+                          description: An Amazon S3 or S3-compatible bucket.
+                          properties:
+                            bucket:
+                              type: string
+                              minLength: 3
+                              maxLength: 63
+                            prefix:
+                              type: string
+                              description: Prefix of all object names.
+                              maxLength: 512
+                            region:
+                              type: string
+                              maxLength: 64
+                            endpoint:
+                              type: string
+                              description: URL of an S3-compatible server. Defaults to AWS.
+                              maxLength: 512
+                          required:
+                            - bucket
                         claim:
                           type: object
-                          required: [name]
                           properties:
                             name:
                               type: string
+                              description: Name of a PVC in the same namespace. Any access mode works.
                               minLength: 1
                               maxLength: 253
-                              description: A PersistentVolumeClaim of this namespace, of any access mode.
                             folder:
                               type: string
+                              description: Directory within the volume. Defaults to its root.
                               maxLength: 512
-                              description: In the volume; its top if nothing is given.
-                    credentials:
-                      type: object
-                      required: [secretName]
-                      properties:
-                        secretName:
-                          type: string
-                          maxLength: 253
-                          description: >-
-                            A Secret with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY; that of spec.backup, or the pods' identity, if
-                            nothing is given.
+                          required:
+                            - name
+                      x-kubernetes-validations:
+                        - rule: has(self.s3) != has(self.claim)
+                          message: restore.source must specify exactly one of s3 and persistentVolumeClaim
                     identity:
                       type: object
-                      required: [secretName]
+                      description: 'Deprecated: use decryptionKey.'
                       properties:
                         secretName:
                           type: string
+                          description: Name of a Secret that contains the age private key, under any key.
                           maxLength: 253
-                          description: >-
-                            A Secret with the private key of age, in a field of any name, for backups that are encrypted. The pods see it
-                            only while the store is made.
+                      required:
+                        - secretName
                     store:
                       type: string
+                      description: 'Deprecated: use sourceCluster.'
                       maxLength: 128
-                      description: NAMESPACE/NAME of the lost store, where the target has backups of several.
                     backup:
                       type: string
+                      description: 'Deprecated: use backupID.'
                       maxLength: 512
-                      description: Its name, such as 2026-12-18T03-17-02Z; the newest that is whole if nothing is given.
                     at:
                       type: string
-                      format: date-time
+                      description: 'Deprecated: use targetTime.'
                       maxLength: 40
-                      description: The instant to go back to, such as 2026-12-18T14:03:00Z; the newest if nothing is given.
+                      format: date-time
+                  x-kubernetes-validations:
+                    - rule: '!(has(self.source) && has(self.target))'
+                      message: target is the deprecated name of source; set only one of them
+                    - rule: '!(has(self.decryptionKey) && has(self.identity))'
+                      message: identity is the deprecated name of decryptionKey; set only one of them
+                    - rule: '!(has(self.sourceCluster) && has(self.store))'
+                      message: store is the deprecated name of sourceCluster; set only one of them
+                    - rule: '!(has(self.backupID) && has(self.backup))'
+                      message: backup is the deprecated name of backupID; set only one of them
+                    - rule: '!(has(self.targetTime) && has(self.at))'
+                      message: at is the deprecated name of targetTime; set only one of them
                 pod:
                   type: object
-                  description: What else the workers' pods are given.
+                  description: Additional metadata and scheduling constraints for the worker pods.
                   properties:
                     annotations:
                       type: object
-                      maxProperties: 64
                       additionalProperties:
                         type: string
+                      maxProperties: 64
                     labels:
                       type: object
-                      maxProperties: 64
                       additionalProperties:
                         type: string
+                      maxProperties: 64
                     nodeSelector:
                       type: object
-                      maxProperties: 64
                       additionalProperties:
                         type: string
+                      maxProperties: 64
                     priorityClassName:
                       type: string
                       maxLength: 253
@@ -517,97 +645,144 @@ spec:
                     affinity:
                       type: object
                       x-kubernetes-preserve-unknown-fields: true
+                acceptLoss:
+                  type: string
+                  description: 'Deprecated: use acceptDataLoss.'
+                  maxLength: 9
+                  pattern: ^([0-9a-f]{4}-[0-9a-f]{4})?$
+                reads:
+                  type: string
+                  description: 'Deprecated: use readMode.'
+                  enum:
+                    - lease
+                    - confirmed
+              x-kubernetes-validations:
+                - rule: '!has(self.replicationFactor) || self.workers >= self.replicationFactor'
+                  message: workers must be at least replicationFactor, because each replica of a partition needs its own worker
+                - rule: self.partitions == oldSelf.partitions
+                  message: partitions cannot be changed, because it determines which partition stores each key
+                - rule: '(has(self.replicationFactor) ? self.replicationFactor : self.workers) >= 3 || (has(self.replicationFactor) ?
+                    self.replicationFactor : self.workers) >= (has(oldSelf.replicationFactor) ?
+                    oldSelf.replicationFactor : oldSelf.workers)'
+                  message: the replication factor (replicationFactor or, if it is unset, workers) cannot be lowered below 3, because the
+                    loss of one worker could then lose data or block writes
+                - rule: self.heartbeat.timeoutMs >= 2 * self.heartbeat.intervalMs
+                  message: heartbeat.timeoutMs must be at least twice heartbeat.intervalMs, to tolerate one late heartbeat
+                - rule: self.replacementDelaySeconds * 1000 > self.heartbeat.timeoutMs
+                  message: replacementDelaySeconds must be longer than heartbeat.timeoutMs
+                - rule: '!(has(self.acceptDataLoss) && has(self.acceptLoss))'
+                  message: acceptLoss is the deprecated name of acceptDataLoss; set only one of them
+                - rule: '!(has(self.readMode) && has(self.reads))'
+                  message: reads is the deprecated name of readMode; set only one of them
             status:
               type: object
-              description: What is there.
-              # Until the operator says something, so that nobody takes the silence for being ready.
-              default:
-                conditions:
-                  - type: Ready
-                    status: Unknown
-                    reason: Pending
-                    message: Waiting for the operator
-                    lastTransitionTime: '1970-01-01T00:00:00Z'
+              description: The observed state of the cluster.
               properties:
                 schema:
                   type: object
                   description: Markers by which the operator detects that an older CRD has pruned this object.
                   properties:
-                    pruned: { type: boolean }
-                    revision1: { type: boolean }
-                    revision2: { type: boolean }
-                    revision3: { type: boolean }
+                    pruned:
+                      type: boolean
+                    revision1:
+                      type: boolean
+                    revision2:
+                      type: boolean
+                    revision3:
+                      type: boolean
+                    revision4:
+                      type: boolean
                 observedGeneration:
                   type: integer
                   format: int64
+                  minimum: 0
                 phase:
                   type: string
                 message:
                   type: string
+                  description: The operation in progress, and what it is waiting for.
                 ready:
                   type: string
+                  description: Ready workers, out of the desired number.
                 replicated:
                   type: string
+                  description: Fully replicated partitions, out of all partitions.
                 replicas:
                   type: integer
+                  description: Number of worker pods, for the scale subresource.
                   format: int32
                 readyWorkers:
                   type: integer
                   format: int32
                 selector:
                   type: string
+                  description: Label selector of the worker pods, for the scale subresource.
                 image:
                   type: string
                 ringVersion:
                   type: integer
                   format: int64
+                  minimum: 0
                 partitions:
                   type: object
                   properties:
                     total:
                       type: integer
+                      format: int64
+                      minimum: 0
                     fullyReplicated:
                       type: integer
+                      format: int64
+                      minimum: 0
                     underReplicated:
                       type: integer
+                      format: int64
+                      minimum: 0
                     withoutQuorum:
                       type: integer
+                      format: int64
+                      minimum: 0
                     moving:
                       type: integer
+                      format: int64
+                      minimum: 0
                 access:
                   type: object
-                  description: Who may do what, as the workers have been told.
+                  description: The access policy that was last sent to the workers.
                   properties:
                     mode:
                       type: string
+                      description: The authentication mode of the policy.
                     version:
                       type: integer
                       format: int64
+                      minimum: 0
                     hash:
                       type: string
                     enforcedBy:
                       type: string
+                      description: Workers that enforce this version, out of all workers.
                     message:
                       type: string
                     issuers:
                       type: array
-                      description: Whose tokens are taken, and their public keys.
+                      description: Trusted token issuers and their public keys.
                       items:
                         type: object
                         x-kubernetes-preserve-unknown-fields: true
                 conditions:
                   type: array
-                  x-kubernetes-list-type: map
-                  x-kubernetes-list-map-keys: [type]
                   items:
                     type: object
-                    required: [type, status, reason, message, lastTransitionTime]
                     properties:
                       type:
                         type: string
                       status:
                         type: string
-                        enum: ['True', 'False', Unknown]
+                        enum:
+                          - 'True'
+                          - 'False'
+                          - Unknown
                       reason:
                         type: string
                       message:
@@ -615,6 +790,23 @@ spec:
                       observedGeneration:
                         type: integer
                         format: int64
+                        minimum: 0
                       lastTransitionTime:
                         type: string
                         format: date-time
+                    required:
+                      - type
+                      - status
+                      - reason
+                      - message
+                      - lastTransitionTime
+                  x-kubernetes-list-type: map
+                  x-kubernetes-list-map-keys:
+                    - type
+              default:
+                conditions:
+                  - type: Ready
+                    status: Unknown
+                    reason: Pending
+                    message: Waiting for the operator
+                    lastTransitionTime: '1970-01-01T00:00:00Z'

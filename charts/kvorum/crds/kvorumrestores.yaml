@@ -1,12 +1,12 @@
-# The KvorumRestore CRD. Helm does not upgrade CRDs; the operator applies this file if the installed revision is lower.
-# After editing it, run `npm run generate` to update the revision and the digest.
+# Generated from operator/kubernetes/schemas by `npm run generate`. Do not edit.
+# Helm does not upgrade CRDs; the operator applies this file if the installed revision is lower.
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata:
   name: kvorumrestores.kvorum.dev
   annotations:
-    kvorum.dev/schema-revision: '1'
-    kvorum.dev/schema-digest: 'ba866b28a874b4cb'
+    kvorum.dev/schema-revision: '2'
+    kvorum.dev/schema-digest: e7fb8fbe4e9f7bd1
   labels:
     app.kubernetes.io/name: kvorum
     app.kubernetes.io/component: definition
@@ -15,10 +15,11 @@ spec:
   scope: Namespaced
   names:
     kind: KvorumRestore
-    listKind: KvorumRestoreList
     plural: kvorumrestores
+    shortNames:
+      - kvr
+    listKind: KvorumRestoreList
     singular: kvorumrestore
-    shortNames: [kvr]
   versions:
     - name: v1alpha1
       served: true
@@ -29,10 +30,9 @@ spec:
         - name: Phase
           type: string
           jsonPath: .status.phase
-        - name: Instant
+        - name: Recovery Point
           type: string
-          description: The moment that the backup shows
-          jsonPath: .status.instant
+          jsonPath: .status.recoveryPoint
         - name: Partitions
           type: string
           jsonPath: .status.progress
@@ -44,10 +44,11 @@ spec:
           jsonPath: .metadata.creationTimestamp
       schema:
         openAPIV3Schema:
-          title: KvorumRestore, schema revision 1
+          title: KvorumRestore, schema revision 2
           type: object
-          description: Brings keys of a backup back into a KvorumCluster that runs.
-          required: [spec]
+          description: Restores keys from a backup into a running KvorumCluster.
+          required:
+            - spec
           properties:
             apiVersion:
               type: string
@@ -57,95 +58,106 @@ spec:
               type: object
             spec:
               type: object
-              required: [cluster, prefix]
-              x-kubernetes-validations:
-                - rule: self == oldSelf
-                  message: 'a restore cannot be changed: make another one'
-                - rule: '!(has(self.at) && has(self.backup))'
-                  message: 'name a time or a backup, not both'
               properties:
                 cluster:
                   type: string
+                  description: Name of the KvorumCluster in the same namespace.
                   maxLength: 40
-                  description: The KvorumCluster, in this namespace.
                 prefix:
                   type: string
+                  description: Prefix of the keys to restore. '' selects all keys.
                   maxLength: 1024
-                  description: What the keys begin with; '' for all of them.
-                at:
+                targetTime:
                   type: string
-                  format: date-time
+                  description: The point in time to restore. Without targetTime and backupID, the latest backup is used.
                   maxLength: 40
-                  description: The keys as they were then; those of the newest backup if neither this nor a backup is named.
-                backup:
+                  format: date-time
+                backupID:
                   type: string
+                  description: ID of a backup, such as 2026-12-18T03-17-02Z.
                   maxLength: 512
-                  description: Name of a backup, such as 2026-12-18T03-17-02Z.
-                store:
+                sourceCluster:
                   type: string
+                  description: The cluster that was backed up, as NAMESPACE/NAME. Defaults to the cluster to restore into.
                   maxLength: 128
-                  description: The cluster that was backed up, as namespace/name; this one if nothing is given.
-                existing:
+                onConflict:
                   type: string
-                  maxLength: 7
-                  enum: [keep, replace]
-                  default: keep
-                  description: What happens to keys that have another value now.
+                  description: Whether to skip (default) or overwrite keys that currently have a different value.
+                  maxLength: 9
+                  enum:
+                    - skip
+                    - overwrite
                 dryRun:
                   type: boolean
-                  description: Only tells what would come back.
+                  description: If true, reports the result without writing any keys.
+                at:
+                  type: string
+                  description: 'Deprecated: use targetTime.'
+                  maxLength: 40
+                  format: date-time
+                backup:
+                  type: string
+                  description: 'Deprecated: use backupID.'
+                  maxLength: 512
+                store:
+                  type: string
+                  description: 'Deprecated: use sourceCluster.'
+                  maxLength: 128
+                existing:
+                  type: string
+                  description: 'Deprecated: use onConflict.'
+                  maxLength: 9
+                  enum:
+                    - keep
+                    - replace
+              required:
+                - cluster
+                - prefix
+              x-kubernetes-validations:
+                - rule: self == oldSelf
+                  message: the spec of a KvorumRestore cannot be changed; create a new object
+                - rule: '!((has(self.targetTime) || has(self.at)) && (has(self.backupID) || has(self.backup)))'
+                  message: specify either targetTime or backupID, not both
+                - rule: '!(has(self.targetTime) && has(self.at))'
+                  message: at is the deprecated name of targetTime; set only one of them
+                - rule: '!(has(self.backupID) && has(self.backup))'
+                  message: backup is the deprecated name of backupID; set only one of them
+                - rule: '!(has(self.sourceCluster) && has(self.store))'
+                  message: store is the deprecated name of sourceCluster; set only one of them
+                - rule: '!(has(self.onConflict) && has(self.existing))'
+                  message: existing is the deprecated name of onConflict; set only one of them
             status:
               type: object
               properties:
                 phase:
                   type: string
-                  description: Pending, Running; then Done or Failed for good.
+                  description: The current stage or, once completedAt is set, the outcome.
                 message:
                   type: string
-                backup:
+                recoveryPoint:
                   type: string
-                instant:
-                  type: string
+                  description: The point in time at which the data is consistent.
                 startedAt:
                   type: string
-                endedAt:
+                completedAt:
                   type: string
+                  description: When the operation succeeded or failed.
                 progress:
                   type: string
-                created:
-                  type: integer
-                  format: int64
-                replaced:
-                  type: integer
-                  format: int64
-                equal:
-                  type: integer
-                  format: int64
-                  description: Had this value already.
-                kept:
-                  type: integer
-                  format: int64
-                  description: Have another value, which stays.
-                ended:
-                  type: integer
-                  format: int64
-                  description: Their time is over by now.
-                ownerless:
-                  type: integer
-                  format: int64
-                  description: What they end with is not there.
+                  description: Completed partitions, out of all partitions.
                 conditions:
                   type: array
-                  x-kubernetes-list-type: map
-                  x-kubernetes-list-map-keys: [type]
                   items:
                     type: object
-                    required: [type, status]
                     properties:
                       type:
                         type: string
                       status:
                         type: string
+                        enum:
+                          - 'True'
+                          - 'False'
+                          - Unknown
                       reason:
                         type: string
                       message:
@@ -153,5 +165,75 @@ spec:
                       observedGeneration:
                         type: integer
                         format: int64
+                        minimum: 0
                       lastTransitionTime:
                         type: string
+                        format: date-time
+                    required:
+                      - type
+                      - status
+                      - reason
+                      - message
+                      - lastTransitionTime
+                  x-kubernetes-list-type: map
+                  x-kubernetes-list-map-keys:
+                    - type
+                backup:
+                  type: string
+                  description: ID of the backup that is restored.
+                created:
+                  type: integer
+                  description: Keys that did not exist and were created.
+                  format: int64
+                  minimum: 0
+                replaced:
+                  type: integer
+                  description: Keys that had a different value and were overwritten.
+                  format: int64
+                  minimum: 0
+                unchanged:
+                  type: integer
+                  description: Keys that already had the value in the backup.
+                  format: int64
+                  minimum: 0
+                skipped:
+                  type: integer
+                  description: Keys that have a different value and were not overwritten.
+                  format: int64
+                  minimum: 0
+                expired:
+                  type: integer
+                  description: Keys that were not restored because their TTL has expired.
+                  format: int64
+                  minimum: 0
+                ownerMissing:
+                  type: integer
+                  description: Dependent keys that were not restored because their owner does not exist.
+                  format: int64
+                  minimum: 0
+                instant:
+                  type: string
+                  description: 'Deprecated: use recoveryPoint.'
+                endedAt:
+                  type: string
+                  description: 'Deprecated: use completedAt.'
+                equal:
+                  type: integer
+                  description: 'Deprecated: use unchanged.'
+                  format: int64
+                  minimum: 0
+                kept:
+                  type: integer
+                  description: 'Deprecated: use skipped.'
+                  format: int64
+                  minimum: 0
+                ended:
+                  type: integer
+                  description: 'Deprecated: use expired.'
+                  format: int64
+                  minimum: 0
+                ownerless:
+                  type: integer
+                  description: 'Deprecated: use ownerMissing.'
+                  format: int64
+                  minimum: 0

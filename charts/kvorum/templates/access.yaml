@@ -1,5 +1,6 @@
+{{- $cluster := include "kvorum.clusterValues" . | fromJson }}
 {{- $all := dict }}
-{{- if ne (get (.Values.cluster.clients | default dict) "ownNamespace" | toString) "false" }}
+{{- if ne (get ($cluster.clients | default dict) "ownNamespace" | toString) "false" }}
 {{- $own := dict "serviceAccount" (dict "namespace" .Release.Namespace "name" "*") }}
 {{- $rule := dict "keys" (list "*") "verbs" (list "read" "write" "delete" "view") }}
 {{- $_ := set $all "own-namespace" (dict "subjects" (list $own) "rules" (list $rule)) }}
@@ -7,7 +8,7 @@
 {{- range $name, $spec := .Values.cluster.access }}{{ $_ := set $all $name $spec }}{{ end }}
 {{- range $name, $spec := $all }}
 ---
-# Who may do what: hashes of tokens, and no secret.
+# An access policy contains only token hashes, no secrets.
 apiVersion: kvorum.dev/v1alpha1
 kind: KvorumAccess
 metadata:

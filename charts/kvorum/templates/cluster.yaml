@@ -1,4 +1,5 @@
-# The store: the operator makes everything else from it.
+{{- $cluster := include "kvorum.clusterValues" . | fromJson -}}
+# The operator creates the workers, their volumes and their Services from this object.
 apiVersion: kvorum.dev/v1alpha1
 kind: KvorumCluster
 metadata:
@@ -32,23 +33,25 @@ spec:
     timeoutMs: {{ .Values.cluster.heartbeat.timeoutMs }}
   replacementDelaySeconds: {{ .Values.cluster.replacementDelaySeconds }}
   rebalance:
-    maxConcurrentCopies: {{ .Values.cluster.rebalance.maxConcurrentCopies }}
+    {{- with $cluster.rebalance.maxConcurrentCopies }}
+    maxConcurrentCopies: {{ . }}
+    {{- end }}
     maxBytesPerSecond: {{ .Values.cluster.rebalance.maxBytesPerSecond | int64 }}
   paused: {{ .Values.cluster.paused }}
-  {{- with .Values.cluster.acceptLoss }}
+  {{- with $cluster.acceptLoss }}
   acceptLoss: {{ . | quote }}
   {{- end }}
-  {{- with .Values.cluster.restore }}
+  {{- with $cluster.restore }}
   restore:
     {{- toYaml . | nindent 4 }}
   {{- end }}
   {{- if .Values.cluster.plainStreams }}
   {{- fail "cluster.plainStreams is no longer supported, because peers always require the cluster key: remove the value or set it to false" }}
   {{- end }}
-  {{- if eq (.Values.cluster.reads | default "lease") "confirmed" }}
+  {{- if eq ($cluster.reads | default "lease") "confirmed" }}
   reads: confirmed
   {{- end }}
-  {{- with .Values.cluster.backup }}
+  {{- with $cluster.backup }}
   backup:
     {{- toYaml . | nindent 4 }}
   {{- end }}
@@ -60,7 +63,7 @@ spec:
   allowedOrigins:
     {{- toYaml . | nindent 4 }}
   {{- end }}
-  {{- $given := .Values.cluster.clients | default dict }}
+  {{- $given := $cluster.clients | default dict }}
   {{- $clients := dict }}
   {{- range $field := list "auth" "audit" "tls" "issuerRef" "names" }}
   {{- with get $given $field }}{{ $_ := set $clients $field . }}{{ end }}

@@ -24,7 +24,7 @@ spec:
       from:
         {{- toYaml . | nindent 8 }}
       {{- end }}
-    # Workers among each other, and the operators.
+    # Peer connections from workers and operators.
     - ports:
         - port: peer
         - port: http

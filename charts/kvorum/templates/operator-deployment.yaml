@@ -46,8 +46,8 @@ spec:
         runAsGroup: 1000
         seccompProfile:
           type: RuntimeDefault
-      # The loss of one node must not take all operators along, nor keep the lost one's place for minutes. A preference only:
-      # on a single node all of them must still run.
+      # Spread the operators so that one node failure does not stop all of them. This is only a preference, so that they
+      # also run on a single node.
       affinity:
         {{- if .Values.operator.affinity }}
         {{- toYaml .Values.operator.affinity | nindent 8 }}

@@ -1,5 +1,5 @@
 {{- if .Values.rbac.create }}
-# What the operator may do in its own namespace: each verb is one that it uses.
+# The operator's permissions in its namespace. Only verbs that it uses are granted.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:
@@ -15,14 +15,14 @@ rules:
   - apiGroups: [kvorum.dev]
     resources: [kvorumclusters/status, kvorumbackups/status, kvorumbackupschedules/status, kvorumrestores/status]
     verbs: [patch]
-  # Who may do what: it reads that, and says how far it has come.
+  # To read access policies and report their propagation.
   - apiGroups: [kvorum.dev]
     resources: [kvorumaccesses]
     verbs: [get, list, watch]
   - apiGroups: [kvorum.dev]
     resources: [kvorumaccesses/status]
     verbs: [patch]
-  # Schedules make them, and take those away whose backups are gone.
+  # Schedules create KvorumBackup objects, and delete those whose backups have expired.
   - apiGroups: [kvorum.dev]
     resources: [kvorumbackups]
     verbs: [get, list, watch, create, delete]
@@ -39,12 +39,12 @@ rules:
   - apiGroups: ['']
     resources: [pods]
     verbs: [get, list, watch, delete]
-  # Its own alone, whose UID keeps copies of the cluster in other places apart from it.
+  # The UID of the namespace distinguishes this cluster from its clones.
   - apiGroups: ['']
     resources: [namespaces]
     resourceNames: [{{ .Release.Namespace }}]
     verbs: [get]
-  # To take lost workers out of service before Kubernetes notices the loss of their node.
+  # To mark dead workers as not ready before Kubernetes detects the node failure.
   - apiGroups: ['']
     resources: [pods/status]
     verbs: [patch]
@@ -55,7 +55,7 @@ rules:
   - apiGroups: ['']
     resources: [configmaps]
     verbs: [get, create, update]
-  # Secrets of its own, and no others.
+  # RBAC cannot restrict create by name. The operator can read only its own Secrets.
   - apiGroups: ['']
     resources: [secrets]
     verbs: [create]
@@ -63,25 +63,25 @@ rules:
     resources: [secrets]
     resourceNames: [{{ include "kvorum.cluster" . }}-cluster-key]
     verbs: [get]
-  # The certificate that clients see, and the authority that signs it.
+  # The serving certificate and its CA.
   - apiGroups: ['']
     resources: [secrets]
     resourceNames: [{{ include "kvorum.cluster" . }}-tls, {{ include "kvorum.cluster" . }}-tls-authority]
     verbs: [get, update]
   {{- if get (.Values.cluster.clients | default dict) "issuerRef" }}
-  # What cert-manager is asked for.
+  # To request the serving certificate from cert-manager.
   - apiGroups: [cert-manager.io]
     resources: [certificates]
     verbs: [get, create, patch]
   {{- end }}
-  # To grow, to label, and to replace those that went with a node which was taken out of the cluster; no others are ever deleted.
+  # To expand and label PVCs. A PVC is deleted only if its volume was lost with a deleted node.
   - apiGroups: ['']
     resources: [persistentvolumeclaims]
     verbs: [get, list, watch, patch, delete]
   - apiGroups: [policy]
     resources: [poddisruptionbudgets]
     verbs: [get, create, patch]
-  # Which of the operators is the active one.
+  # Leader election.
   - apiGroups: [coordination.k8s.io]
     resources: [leases]
     verbs: [get, create, update]
@@ -107,7 +107,7 @@ subjects:
     namespace: {{ .Release.Namespace }}
 {{- if .Values.rbac.clusterWide }}
 ---
-# What no namespace holds. The operator can do without (rbac.clusterWide: false).
+# Cluster-scoped permissions. They are optional (rbac.clusterWide: false).
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
@@ -116,11 +116,11 @@ metadata:
     {{- include "kvorum.labels" . | nindent 4 }}
     app.kubernetes.io/component: operator
 rules:
-  # Zones, so that the replicas of a key are in different ones; and which nodes are gone for good.
+  # To spread replicas across zones, and to detect deleted nodes.
   - apiGroups: ['']
     resources: [nodes]
     verbs: [get, list, watch]
-  # Whether a volume went with its node, or waits for another one.
+  # To determine whether a volume was local to a deleted node.
   - apiGroups: ['']
     resources: [persistentvolumes]
     verbs: [get]
@@ -134,7 +134,7 @@ rules:
       - kvorumbackupschedules.kvorum.dev
       - kvorumrestores.kvorum.dev
     verbs: [get, list, watch{{ if eq (include "kvorum.managesCrds" .) "true" }}, create, patch{{ end }}]
-  # Public keys, by which workers check the tokens of ServiceAccounts.
+  # The public keys with which workers verify ServiceAccount tokens.
   - nonResourceURLs: [/.well-known/openid-configuration, /openid/v1/jwks]
     verbs: [get]
 ---

@@ -11,6 +11,6 @@ metadata:
   annotations:
     {{- toYaml . | nindent 4 }}
   {{- end }}
-# Only pods that ask for the token get it.
+# Pods must opt in to mounting the token.
 automountServiceAccountToken: false
 {{- end }}

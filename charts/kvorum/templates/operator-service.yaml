@@ -14,7 +14,7 @@ spec:
     - name: http
       port: 80
       targetPort: http
-    # The same under the name that the workers' port for probes and metrics has.
+    # The same port, named like the workers' probe and metrics port.
     - name: ops
       port: 8082
       targetPort: http

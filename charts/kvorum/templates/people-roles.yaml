@@ -1,6 +1,6 @@
 {{- if .Values.rbac.create }}
-# For people and programs, to be bound to whom you trust with it. They are two, since a restore writes any key, whatever the rules of
-# the cluster say of who may.
+# Roles to bind to users and applications that create backups or restores. They are separate because a restore can write
+# any key, regardless of the access policy.
 {{- $restores := dict "restores" (list "kvorumrestores") }}
 {{- range $name, $resources := merge $restores (dict "backups" (list "kvorumbackups" "kvorumbackupschedules")) }}
 ---

@@ -1,6 +1,6 @@
 {{- if and .Values.metrics.prometheusRule.enabled (.Capabilities.APIVersions.Has "monitoring.coreos.com/v1/PrometheusRule") }}
 {{- $cluster := include "kvorum.cluster" . }}
-{{- /* The rules are for every cluster that is scraped. Here they are narrowed to this one. */}}
+{{- /* The alerting rules match every scraped cluster. Restrict them to this one. */}}
 {{- $this := printf "namespace=%q,cluster=%q" .Release.Namespace $cluster }}
 {{- $runbooks := trimSuffix "/" .Values.metrics.prometheusRule.runbookBaseUrl | default "docs/runbooks" }}
 apiVersion: monitoring.coreos.com/v1

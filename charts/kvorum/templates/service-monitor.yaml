@@ -10,7 +10,7 @@ metadata:
     {{- toYaml . | nindent 4 }}
     {{- end }}
 spec:
-  # Workers by their headless Service, which also lists those that are not ready; operators by theirs.
+  # Selects the operator Service and the workers' headless Service, which includes pods that are not ready.
   selector:
     matchLabels:
       {{- include "kvorum.selector" . | nindent 6 }}
@@ -23,7 +23,7 @@ spec:
       path: /metrics
       interval: {{ .Values.metrics.serviceMonitor.interval }}
       relabelings:
-        # Clients' Service has the workers a second time.
+        # The client Service would list the workers a second time.
         - action: drop
           sourceLabels: [__meta_kubernetes_service_name]
           regex: {{ include "kvorum.cluster" . }}
@@ -31,7 +31,7 @@ spec:
           targetLabel: cluster
         - sourceLabels: [__meta_kubernetes_pod_label_app_kubernetes_io_component]
           targetLabel: component
-        # What the controller calls a worker.
+        # The worker ID that the controller uses.
         - sourceLabels: [__meta_kubernetes_pod_name]
           targetLabel: instance
 {{- end }}

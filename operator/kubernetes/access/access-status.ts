@@ -6,7 +6,10 @@ import type { TokenIssuer } from '../../../platform/access/signed-tokens.js';
 import type { ApiObject, Condition } from '../api/api-objects.js';
 import { nameOf, uidOf } from '../api/api-objects.js';
 import type { HeldAccess } from '../controller-host.js';
-import { checkedStatus, fieldsOf, isFields, listOf } from '../objects/untrusted-fields.js';
+import { fieldsOf, isFields, listOf } from '../objects/untrusted-fields.js';
+import { accessObjectStatus } from '../schemas/access.js';
+import { clusterAccessStatus } from '../schemas/cluster.js';
+import { parseFields } from '../schemas/parse-fields.js';
 
 /** The status of a KvorumAccess. */
 export interface AccessStatus {
@@ -31,12 +34,11 @@ export interface ClusterAccessStatus {
 export function accessStatusOf(status: unknown): Partial<ClusterAccessStatus> | null {
   const { access } = fieldsOf(status);
   if (!isFields(access)) return null;
-  const strings = ['mode', 'hash', 'enforcedBy', 'message'];
-  const { version, issuers, ...others } = checkedStatus(access, { strings, counts: ['version'] });
+  const { version, issuers, ...others } = parseFields(clusterAccessStatus, access).fields;
   return {
-    ...others,
+    ...(others as Partial<ClusterAccessStatus>),
     // Workers would reject all versions that follow one out of range.
-    ...(typeof version === 'number' && version < epochsMax ? { version } : {}),
+    ...(version !== undefined && version < epochsMax ? { version } : {}),
     issuers: issuersIn(listOf(issuers).filter(isIssuer)),
   };
 }
@@ -87,7 +89,7 @@ export interface AccessFacts {
 export function accessStatus(object: ApiObject, facts: AccessFacts): AccessStatus {
   const observedGeneration = object.metadata?.generation ?? 0;
   const { status, reason, message } = readinessOf(nameOf(object), facts);
-  const { conditions = [] } = checkedStatus(fieldsOf(object).status) as Partial<AccessStatus>;
+  const { conditions = [] } = parseFields(accessObjectStatus, fieldsOf(object).status).fields;
   const before = conditions.find(({ type }) => type === 'Ready');
   const now = new Date(facts.wallMs).toISOString().replace(/\.\d+Z$/, 'Z');
   const lastTransitionTime = before?.status === status ? before.lastTransitionTime : now;

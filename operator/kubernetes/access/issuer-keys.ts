@@ -6,7 +6,7 @@
 import { isFields } from '../../../platform/access/document-fields.js';
 import { publicKeysIn } from '../../../platform/access/public-keys.js';
 import type { PublicKey, TokenIssuer } from '../../../platform/access/signed-tokens.js';
-import { usualAudience } from '../../../platform/access/subject.js';
+import { usualAudience } from '../../../platform/access/access-schema.js';
 import type { OidcClaim } from '../../../platform/access/subject.js';
 import type { Timers } from '../../ports.js';
 import { explain } from '../api/api-transport.js';

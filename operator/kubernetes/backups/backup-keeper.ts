@@ -14,6 +14,7 @@ import { ObjectRounds } from '../object-rounds.js';
 import type { ObjectRoundsOptions } from '../object-rounds.js';
 import { broughtBackText, notForVelero } from '../objects/velero.js';
 import { patchStatus } from '../patch-status.js';
+import type { StatusUpdate } from '../schemas/parse-fields.js';
 import { isOver, parseBackup, parseSchedule, scheduleLabel } from './backup-objects.js';
 import type { BackupStatus, KvorumBackup, KvorumBackupSchedule } from './backup-objects.js';
 import {
@@ -99,7 +100,7 @@ export class BackupKeeper {
       progress === null ? failedStatus(backup, forgotten, wall) : statusOf(progress, backup.status, wall);
     if (!(await this.write(backup, status)) || status.phase === phase || this.told.has(backup.uid)) return;
     if (status.phase !== 'Verifying') this.told.add(backup.uid);
-    const { message = '' } = status;
+    const message = status.message ?? '';
     if (status.phase === 'Completed')
       tell('Normal', 'BackupCompleted', `Completed backup ${backup.name} (${status.size ?? ''})`);
     else if (status.phase === 'Partial' || status.phase === 'Failed')
@@ -139,7 +140,7 @@ export class BackupKeeper {
           labels: { [scheduleLabel]: name, ...notForVelero },
         };
         const head = { apiVersion: `${kvorumGroup}/${kvorumVersion}`, kind: 'KvorumBackup' };
-        const body = { ...head, metadata, spec: { cluster, deadline } };
+        const body = { ...head, metadata, spec: { cluster, timeout: deadline } };
         const path = collectionPath('kvorumbackups', namespace);
         const made = await transport.request({ method: 'POST', path, query: { fieldManager }, body });
         // A 409 means that the object already exists, which counts as success.
@@ -156,11 +157,19 @@ export class BackupKeeper {
     { name, status }: KvorumBackupSchedule,
     { lastMs, nextMs, message }: { lastMs?: number; nextMs: number | null; message: string },
   ): Promise<void> {
-    const lastTime = lastMs === undefined ? status.lastTime : new Date(lastMs).toISOString();
+    const lastScheduleTime = lastMs === undefined ? status.lastScheduleTime : new Date(lastMs).toISOString();
     const nextTimeText = nextMs === null ? undefined : new Date(nextMs).toISOString();
-    if (status.nextTime === nextTimeText && status.lastTime === lastTime && status.message === message)
+    if (
+      status.nextScheduleTime === nextTimeText &&
+      status.lastScheduleTime === lastScheduleTime &&
+      status.message === message
+    )
       return;
-    await this.patch('kvorumbackupschedules', name, { lastTime, nextTime: nextTimeText ?? null, message });
+    await this.patch('kvorumbackupschedules', name, {
+      lastScheduleTime,
+      nextScheduleTime: nextTimeText ?? null,
+      message,
+    });
   }
 
   /**
@@ -194,7 +203,7 @@ export class BackupKeeper {
   }
 
   /** Writes the status if it has changed. Returns false if the write failed. */
-  private async write(backup: KvorumBackup, status: Partial<BackupStatus>): Promise<boolean> {
+  private async write(backup: KvorumBackup, status: StatusUpdate<BackupStatus>): Promise<boolean> {
     if (JSON.stringify(sorted(status)) === JSON.stringify(sorted(backup.status))) return true;
     return this.patch('kvorumbackups', backup.name, status);
   }

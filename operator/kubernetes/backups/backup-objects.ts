@@ -1,30 +1,25 @@
 /** Parses KvorumBackup and KvorumBackupSchedule objects and applies their defaults. */
+import type { z } from 'zod';
 import { keepNothingMore } from '../../../core/backup/retention.js';
 import type { Keep } from '../../../core/backup/retention.js';
 import { parseDurationMs, SettingError } from '../../../platform/configuration/setting.js';
-import type { ApiObject, Condition } from '../api/api-objects.js';
+import type { ApiObject } from '../api/api-objects.js';
 import { nameOf, uidOf } from '../api/api-objects.js';
-import { checkedStatus, fieldsOf } from '../objects/untrusted-fields.js';
-import type { Fields } from '../objects/untrusted-fields.js';
 import { isBroughtBack } from '../objects/velero.js';
+import {
+  backupSpec,
+  backupStatus,
+  defaultBackupTimeout,
+  scheduleSpec,
+  scheduleStatus,
+} from '../schemas/backup.js';
+import { parseFields } from '../schemas/parse-fields.js';
+import { withCurrentNames } from '../schemas/renamed-fields.js';
 
 /** Phase of a KvorumBackup. `Completed`, `Partial` and `Failed` are terminal. */
 export type BackupObjectPhase = 'Pending' | 'Running' | 'Verifying' | 'Completed' | 'Partial' | 'Failed';
 
-export interface BackupStatus {
-  phase: BackupObjectPhase;
-  message: string;
-  /** The backup's ID in the target; '' until it has started. */
-  id: string;
-  /** The backup's recovery point. */
-  instant: string | null;
-  startedAt: string | null;
-  endedAt: string | null;
-  /** Completed partitions out of the total, such as `12/256`. `size` is the amount of data written. */
-  progress: string;
-  size: string;
-  conditions: Required<Condition>[];
-}
+export type BackupStatus = z.infer<typeof backupStatus> & { phase?: BackupObjectPhase | undefined };
 
 export interface KvorumBackup {
   name: string;
@@ -37,7 +32,7 @@ export interface KvorumBackup {
   schedule: string;
   /** Whether Velero restored this object, which means that the backup already ran. */
   isBroughtBack: boolean;
-  status: Partial<BackupStatus>;
+  status: BackupStatus;
 }
 
 export interface KvorumBackupSchedule {
@@ -55,82 +50,57 @@ export interface KvorumBackupSchedule {
   testEveryMs: number | null;
   /** Name of the Secret with the decryption key for test restores; '' if backups are not encrypted. */
   testIdentity: string;
-  status: {
-    lastTime?: string;
-    nextTime?: string;
-    message?: string;
-    /** Time of the last successful test restore. `testTriedTime` is the time of the last attempt. */
-    testedTime?: string;
-    testTriedTime?: string;
-  };
+  status: z.infer<typeof scheduleStatus>;
 }
 
 /** Label on a KvorumBackup with the name of the schedule that created it. */
 export const scheduleLabel = 'kvorum.dev/schedule';
-/** Default timeout of a backup. */
-export const usualDeadline = '6h';
 
-const textOf = (value: unknown, otherwise: string) =>
-  typeof value === 'string' && value !== '' ? value : otherwise;
+const [partialBackupSpec, partialScheduleSpec] = [backupSpec.partial(), scheduleSpec.partial()];
 
 export function parseBackup(object: ApiObject): KvorumBackup {
-  const { spec, status } = object as { spec?: unknown; status?: unknown };
-  const { cluster, deadline, keepUntil } = fieldsOf(spec);
-  const keepUntilMs = Date.parse(textOf(keepUntil, ''));
+  const { spec, status } = withCurrentNames('kvorumbackups', object);
+  const {
+    cluster = '',
+    timeout = defaultBackupTimeout,
+    retainUntil,
+  } = parseFields(partialBackupSpec, spec).fields;
   return {
-    ...{ name: nameOf(object), uid: uidOf(object), cluster: textOf(cluster, '') },
+    ...{ name: nameOf(object), uid: uidOf(object), cluster },
     createdAtMs: timeOf(object.metadata?.creationTimestamp),
-    deadlineMs: durationOf(textOf(deadline, usualDeadline)),
-    keepUntilMs: Number.isNaN(keepUntilMs) ? 0 : keepUntilMs,
+    deadlineMs: durationOf(timeout),
+    keepUntilMs: timeOf(retainUntil),
     schedule: object.metadata?.labels?.[scheduleLabel] ?? '',
     isBroughtBack: isBroughtBack(object),
-    status: withCurrentPhase(checkedStatus(status, { strings: ['phase', 'message', 'id', 'size'] })),
+    status: parseFields(backupStatus, status).fields as BackupStatus,
   };
-}
-
-/** Phase names that release 0.2.0 stored in the status, with their current names. */
-const renamedPhases = new Map<unknown, BackupObjectPhase>([
-  ['Checking', 'Verifying'],
-  ['Good', 'Completed'],
-]);
-
-function withCurrentPhase(status: Fields): Partial<BackupStatus> {
-  const phase = renamedPhases.get(status.phase);
-  return phase === undefined ? status : { ...status, phase };
 }
 
 export function parseSchedule(object: ApiObject): KvorumBackupSchedule {
-  const { spec, status } = object as { spec?: unknown; status?: unknown };
-  const { cluster, schedule, timeZone, deadline, suspend, keep, testRestore } = fieldsOf(spec);
+  const { spec, status } = withCurrentNames('kvorumbackupschedules', object);
+  const { fields, isInvalid } = parseFields(partialScheduleSpec, spec);
+  const {
+    cluster = '',
+    schedule = '',
+    timeZone = null,
+    timeout = defaultBackupTimeout,
+    testRestore,
+  } = fields;
+  const keep = { ...keepNothingMore, ...fields.retention } as Keep;
+  // Applying only the valid part of a policy would delete backups that the rest retains.
+  const hasPolicy = !isInvalid('retention') && Object.values(keep).some((count) => count > 0);
   return {
-    ...{ name: nameOf(object), uid: uidOf(object), cluster: textOf(cluster, '') },
+    ...{ name: nameOf(object), uid: uidOf(object), cluster },
     createdAtMs: timeOf(object.metadata?.creationTimestamp),
-    times: textOf(schedule, ''),
-    timeZone: typeof timeZone === 'string' ? timeZone : null,
-    deadline: textOf(deadline, usualDeadline),
-    suspended: suspend === true,
-    keep: keepOf(fieldsOf(keep)),
-    testEveryMs: daysOrHours(fieldsOf(testRestore).every),
-    testIdentity: textOf(fieldsOf(fieldsOf(testRestore).identity).secretName, ''),
-    status: checkedStatus(status, {
-      strings: ['lastTime', 'nextTime', 'message', 'testedTime', 'testTriedTime'],
-    }),
+    times: schedule,
+    timeZone,
+    deadline: timeout,
+    suspended: fields.suspend === true,
+    keep: hasPolicy ? keep : null,
+    testEveryMs: testRestore === undefined ? null : parseDurationMs(testRestore.interval),
+    testIdentity: testRestore?.decryptionKey?.secretName ?? '',
+    status: parseFields(scheduleStatus, status).fields,
   };
-}
-
-function keepOf(counts: Fields): Keep | null {
-  const keep = { ...keepNothingMore };
-  for (const name of Object.keys(keep) as (keyof Keep)[])
-    if (typeof counts[name] === 'number') keep[name] = counts[name];
-  return Object.values(keep).some((count) => count > 0) ? keep : null;
-}
-
-const hourMs = 3_600_000;
-
-/** Parses a duration such as `12h` or `7d` into milliseconds. Returns null for any other value. */
-function daysOrHours(value: unknown): number | null {
-  const [, count, unit] = /^(\d{1,5})(h|d)$/.exec(textOf(value, '')) ?? [];
-  return count === undefined ? null : Number(count) * (unit === 'd' ? 24 * hourMs : hourMs);
 }
 
 function timeOf(text: string | undefined): number {
@@ -142,8 +112,8 @@ function durationOf(text: string): number {
   try {
     return parseDurationMs(text, { min: 1, max: Number.MAX_SAFE_INTEGER });
   } catch (error) {
-    // The CRD schema normally rejects an invalid duration.
-    if (error instanceof SettingError) return parseDurationMs(usualDeadline);
+    // The schema accepts zero and durations that are out of range.
+    if (error instanceof SettingError) return parseDurationMs(defaultBackupTimeout);
     throw error;
   }
 }

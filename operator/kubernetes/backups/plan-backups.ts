@@ -5,6 +5,7 @@ import { unionOf } from '../../../core/backup/retention.js';
 import type { BackupGroup, RetentionPolicy } from '../../../core/backup/retention.js';
 import { intervalMs, nextTime, timesProblem } from '../../backup/backup-times.js';
 import type { Condition } from '../api/api-objects.js';
+import type { StatusUpdate } from '../schemas/parse-fields.js';
 import { isOver } from './backup-objects.js';
 import type { BackupStatus, KvorumBackup, KvorumBackupSchedule } from './backup-objects.js';
 
@@ -22,8 +23,8 @@ export function nextPending(backups: readonly KvorumBackup[]): KvorumBackup | nu
 /** Returns the earliest scheduled time that is due and has no backup yet, or null if there is none. */
 export function dueTime(schedule: KvorumBackupSchedule, wallMs: number): number | null {
   const { times, timeZone, suspended, createdAtMs, status } = schedule;
-  const told = Date.parse(status.lastTime ?? '');
-  // Ignore a future `lastTime`: it came from a clock that was ahead, and would block backups until then.
+  const told = Date.parse(status.lastScheduleTime ?? '');
+  // Ignore a future `lastScheduleTime`: it came from a clock that was ahead, and would block backups until then.
   const made = told <= wallMs ? told : Math.min(createdAtMs, wallMs);
   const last = Math.max(made, wallMs - missedMsMax);
   const next = nextTime(times, timeZone, last);
@@ -36,11 +37,11 @@ export function scheduledName({ name }: KvorumBackupSchedule, timeMs: number): s
 }
 
 /**
- * Returns the combined retention policy of a cluster's schedules, or null if none of them has `keep`.
+ * Returns the combined retention policy of a cluster's schedules, or null if none of them has `retention`.
  *
- * Each schedule's `keep` applies to its own backups, even if the schedule is suspended or invalid. A backup
- * that no `keep` governs is retained while its object exists: a manual backup without `keepUntil`, and a
- * backup whose schedule has no `keep` or was deleted. Other backups fall under the union of all policies.
+ * Each schedule's `retention` applies to its own backups, even if the schedule is suspended or invalid. A backup
+ * that no `retention` governs is retained while its object exists: a manual backup without `retainUntil`, and a
+ * backup whose schedule has no `retention` or was deleted. Other backups fall under the union of all policies.
  */
 export function retentionPolicy(
   schedules: readonly Pick<KvorumBackupSchedule, 'name' | 'keep'>[],
@@ -92,9 +93,9 @@ const timeText = (ms: number) => (ms === 0 ? null : new Date(ms).toISOString().r
 /** Builds the status of a KvorumBackup, preserving the transition times of unchanged conditions. */
 export function statusOf(
   progress: BackupProgress,
-  before: Partial<BackupStatus>,
+  before: BackupStatus,
   wallMs: number,
-): BackupStatus {
+): StatusUpdate<BackupStatus> {
   const { id, phase, reason, markMs, begunAtMs, endedAtMs, partitions, archived, bytes } = progress;
   const condition = (type: string, isSo: boolean): Required<Condition> => {
     const known = before.conditions?.find((one) => one.type === type);
@@ -103,8 +104,8 @@ export function statusOf(
     return { type, status, reason: phase, message: reason, observedGeneration: 1, lastTransitionTime: since };
   };
   return {
-    ...{ id, phase, message: reason, instant: markMs === null ? null : timeText(markMs) },
-    ...{ startedAt: timeText(begunAtMs), endedAt: timeText(endedAtMs) },
+    ...{ id, phase, message: reason, recoveryPoint: markMs === null ? null : timeText(markMs) },
+    ...{ startedAt: timeText(begunAtMs), completedAt: timeText(endedAtMs) },
     progress: `${archived}/${partitions}`,
     size: `${(bytes / 1e6).toFixed(1)} MB`,
     // `Complete`: all partitions are included at one consistent cut. `Verified`: it was read back from the
@@ -114,7 +115,11 @@ export function statusOf(
 }
 
 /** Returns the status of a backup that cannot be started or whose progress has been lost. */
-export function failedStatus(backup: KvorumBackup, message: string, wallMs: number): Partial<BackupStatus> {
+export function failedStatus(
+  backup: KvorumBackup,
+  message: string,
+  wallMs: number,
+): StatusUpdate<BackupStatus> {
   const conditions = (backup.status.conditions ?? []).map((condition) => {
     return {
       ...condition,
@@ -124,5 +129,5 @@ export function failedStatus(backup: KvorumBackup, message: string, wallMs: numb
       lastTransitionTime: timeText(wallMs) ?? '',
     };
   });
-  return { ...backup.status, phase: 'Failed', message, endedAt: timeText(wallMs), conditions };
+  return { ...backup.status, phase: 'Failed', message, completedAt: timeText(wallMs), conditions };
 }

@@ -71,7 +71,7 @@ export class TestRestores {
   /** Updates the metrics from the schedule whose test is due first. */
   private measure(testing: readonly { schedule: KvorumBackupSchedule; everyMs: number }[]): void {
     const due = testing.map(({ schedule: { createdAtMs, status }, everyMs }) => {
-      const lastMs = timeOf(status.testedTime);
+      const lastMs = timeOf(status.lastSuccessfulTestTime);
       return { everyMs, lastMs, sinceMs: Math.max(lastMs, createdAtMs) };
     });
     const [first] = due.sort((a, b) => a.sinceMs + a.everyMs - b.sinceMs - b.everyMs);
@@ -79,8 +79,8 @@ export class TestRestores {
   }
 
   private isDue({ name, status }: KvorumBackupSchedule, everyMs: number): boolean {
-    const triedMs = Math.max(this.triedMs.get(name) ?? 0, timeOf(status.testTriedTime));
-    const hasFailed = triedMs > timeOf(status.testedTime);
+    const triedMs = Math.max(this.triedMs.get(name) ?? 0, timeOf(status.lastTestTime));
+    const hasFailed = triedMs > timeOf(status.lastSuccessfulTestTime);
     const pauseMs = hasFailed ? Math.min(againMs, everyMs) : everyMs;
     return this.options.timers.wall() >= triedMs + pauseMs;
   }
@@ -127,7 +127,11 @@ export class TestRestores {
     const now = new Date(wallMs).toISOString();
     const text = isGood ? `restored and verified ${report.keys} keys in ${report.seconds} s` : report.reason;
     if (backup !== undefined && !(await this.note(backup, isGood, text, now))) return;
-    const tried = { testTriedTime: now, testMessage: text, ...(isGood ? { testedTime: now } : {}) };
+    const tried = {
+      lastTestTime: now,
+      testMessage: text,
+      ...(isGood ? { lastSuccessfulTestTime: now } : {}),
+    };
     if (!(await this.patch('kvorumbackupschedules', schedule.name, tried))) return;
     this.triedMs.set(schedule.name, wallMs);
     const what = backup?.name ?? id ?? 'a backup';

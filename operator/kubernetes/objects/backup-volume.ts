@@ -1,12 +1,11 @@
-/** Parses the backup target of a spec, and mounts the backup credentials and decryption key into pods. */
+/** Converts the backup target of a spec, and mounts the backup credentials and decryption key into pods. */
 import type { V1Volume, V1VolumeMount } from '@kubernetes/client-node';
-import { targetSpecOf } from '../../../core/backup/target-spec.js';
+import { encryptedTo } from '../../../core/backup/target-spec.js';
 import type { TargetSpec } from '../../../core/backup/target-spec.js';
 import { identityVariable } from '../../../platform/configuration/backup-identity-setting.js';
 import type { Json } from '../api/api-objects.js';
-import { namesOf, volumePort } from './object-names.js';
-import { isFields } from './untrusted-fields.js';
-import type { Fields } from './untrusted-fields.js';
+import type { BackupLocation } from '../schemas/cluster-backup.js';
+import { volumePort } from './object-names.js';
 
 const volume = 'backup-credentials';
 const folder = '/etc/kvorum/backup';
@@ -20,30 +19,23 @@ export interface BackupParts {
   variables: Record<string, string>;
 }
 
-/** Returns the PVC name in a backup or restore target, or '' if the target is not a PVC. */
-export function claimNameOf(target: unknown): string {
-  const { name } = ((target as Fields | undefined)?.claim ?? {}) as Fields;
-  return typeof name === 'string' ? name : '';
-}
-
-/** Returns the `TargetSpec` of a PVC target. `host` is the host name of the pod that serves the volume. */
-export function claimPlace(target: unknown, host: string): TargetSpec {
-  const { folder } = ((target as Fields | undefined)?.claim ?? {}) as Fields;
-  const within = typeof folder === 'string' ? folder : '';
-  return { claim: { name: claimNameOf(target), folder: within, host, port: volumePort } };
-}
-
-/** Parses `spec.backup`. Returns null if it specifies no valid target. */
-export function parseBackupTarget({ target, encryption }: Fields, cluster: string): TargetSpec | null {
-  const settings = encryption ?? {};
-  // Malformed encryption settings must not result in plaintext backups.
-  if (!isFields(settings)) return null;
-  const { recipients } = settings;
-  const isClaim = claimNameOf(target) !== '';
-  const place = isClaim
-    ? claimPlace(target, namesOf(cluster).backups)
-    : { s3: (target as Fields | null)?.s3 };
-  return targetSpecOf({ ...place, recipients });
+/**
+ * Converts a backup target or a restore source. Returns null if it specifies no location.
+ *
+ * @param host - The host name of the pod that serves a PVC.
+ */
+export function toTargetSpec(
+  { s3, persistentVolumeClaim: claim }: BackupLocation,
+  host: string,
+  recipients: readonly string[] = [],
+): TargetSpec | null {
+  if (claim !== undefined) {
+    const served = { name: claim.claimName, folder: claim.subPath ?? '', host, port: volumePort };
+    return encryptedTo({ claim: served }, recipients);
+  }
+  if (s3 === undefined) return null;
+  const { bucket, prefix = '', region = '', endpoint = '' } = s3;
+  return encryptedTo({ s3: { bucket, prefix, region, endpoint } }, recipients);
 }
 
 /** Mounts the Secret with the backup credentials. If `secret` is '', the pod's own identity is used. */

@@ -1,14 +1,15 @@
 /**
- * Parses `spec.restore`: the backup from which a new cluster is restored, and the resources that worker pods
+ * Resolves `spec.restore`: the backup from which a new cluster is restored, and the resources that worker pods
  * need to read it. Pods reference these only until the cluster has been created. Afterwards the PVC and the
  * Secrets may be deleted, and the field may remain in the spec.
  */
 import { formatWanted } from '../../../core/backup/wanted-restore.js';
-import type { TargetSpec } from '../../../core/backup/target-spec.js';
-import type { PodSpec } from '../api/api-objects.js';
-import { claimNameOf, claimPlace } from './backup-volume.js';
+import type { ApiObject, PodSpec } from '../api/api-objects.js';
+import type { ClusterSpecFields } from '../schemas/cluster.js';
+import { withCurrentNames } from '../schemas/renamed-fields.js';
+import { toTargetSpec } from './backup-volume.js';
 import { namesOf } from './object-names.js';
-import { fieldsOf } from './untrusted-fields.js';
+import { isFields } from './untrusted-fields.js';
 
 export interface RestoreSource {
   /** A `WantedRestore` as JSON. */
@@ -21,40 +22,35 @@ export interface RestoreSource {
   identitySecret: string;
 }
 
-function textOf(value: unknown): string {
-  return typeof value === 'string' ? value : '';
+/** Returns the source of `spec.restore`, or null if it specifies none. */
+export function toRestoreSource(
+  { restore = {}, backup }: ClusterSpecFields,
+  cluster: string,
+): RestoreSource | null {
+  const { source = {}, credentials, decryptionKey, sourceCluster = '', backupID = '', targetTime } = restore;
+  const claimName = source.persistentVolumeClaim?.claimName ?? '';
+  // If backups are written to the same PVC, one pod serves both.
+  const isShared = backup?.target?.persistentVolumeClaim?.claimName === claimName;
+  const target = toTargetSpec(source, namesOf(cluster)[isShared ? 'backups' : 'restored']);
+  if (target === null) return null;
+  const time = targetTime === undefined ? {} : { at: Date.parse(targetTime) };
+  return {
+    wanted: formatWanted({ target, store: sourceCluster, backup: backupID, ...time }),
+    claimName,
+    secretName: credentials?.secretName ?? '',
+    identitySecret: decryptionKey?.secretName ?? '',
+  };
 }
 
 /**
- * Parses `spec.restore`. Returns null if it specifies no source.
- *
- * @param backupTarget - The cluster's `spec.backup.target`. If it uses the same PVC, one pod serves both.
+ * Returns the problems of a KvorumCluster that only prevent its creation. `restore` has no effect later, so
+ * it must not stop an existing cluster.
  */
-export function parseRestoreSource(
-  value: unknown,
-  backupTarget: unknown,
-  cluster: string,
-): RestoreSource | null {
-  const { target, credentials, identity, store, backup, at } = fieldsOf(value);
-  const s3 = fieldsOf(fieldsOf(target).s3);
-  const [bucket, claimName] = [textOf(s3.bucket), claimNameOf(target)];
-  if (bucket === '' && claimName === '') return null;
-  const names = namesOf(cluster);
-  const host = claimNameOf(backupTarget) === claimName ? names.backups : names.restored;
-  const place: TargetSpec =
-    claimName === ''
-      ? {
-          s3: { bucket, prefix: textOf(s3.prefix), region: textOf(s3.region), endpoint: textOf(s3.endpoint) },
-        }
-      : claimPlace(target, host);
-  const atMs = Date.parse(textOf(at));
-  const instant = Number.isNaN(atMs) ? {} : { at: atMs };
-  return {
-    wanted: formatWanted({ target: place, store: textOf(store), backup: textOf(backup), ...instant }),
-    claimName,
-    secretName: textOf(fieldsOf(credentials).secretName),
-    identitySecret: textOf(fieldsOf(identity).secretName),
-  };
+export function creationProblems(object: ApiObject): string[] {
+  const { restore } = withCurrentNames('kvorumclusters', object).spec;
+  return isFields(restore) && !isFields(restore.source)
+    ? ['restore.source must be set; to start an empty cluster, remove restore']
+    : [];
 }
 
 /** Whether a worker pod spec mounts one of the Secrets of the restore source. */

@@ -12,6 +12,7 @@
  */
 import { uidOf } from '../api/api-objects.js';
 import type { ApiObject } from '../api/api-objects.js';
+import { withCurrentNames } from '../schemas/renamed-fields.js';
 import { fieldsOf, isFields, limitDepth } from './untrusted-fields.js';
 import type { Fields } from './untrusted-fields.js';
 
@@ -22,7 +23,7 @@ export interface SpecRecord {
   /** The schema revision of the marker that the object had. */
   revision: number;
   spec: Fields;
-  /** Pruned values that stay in effect until the spec sets them again, by path, such as `backup.log`. */
+  /** Pruned values that stay in effect until the spec sets them again, by path, such as `backup.target`. */
   retained: Fields;
 }
 
@@ -31,7 +32,7 @@ export const emptyRecord: SpecRecord = { uid: '', generation: 0, revision: 0, sp
 /** Optional fields whose absence is always accepted. */
 const neverRetained = new Set([
   // This field authorizes an unsafe operation.
-  'acceptLoss',
+  'acceptDataLoss',
   // Every released CRD defines these, so only a user can have removed them.
   ...['replicationFactor', 'image', 'imagePullSecrets', 'storage.className'],
   ...['resources', 'resources.requests', 'resources.limits'],
@@ -90,8 +91,9 @@ export function effectiveSpec(record: SpecRecord, object: ApiObject): Fields {
   return spec;
 }
 
+/** Uses current names, so that replacing a field by its other name is not mistaken for pruning. */
 function specOf(object: ApiObject): Fields {
-  return fieldsOf(limitDepth(fieldsOf(object).spec));
+  return withCurrentNames('kvorumclusters', object).spec;
 }
 
 /** Compares two levels only. Deeper members can be alternatives, such as the kinds of backup target. */
@@ -103,7 +105,9 @@ function missingFields(complete: Fields, spec: Fields): Fields {
       inner,
     ]),
   ]);
-  return Object.fromEntries(candidates.filter(([path]) => isMissing(spec, path)));
+  return Object.fromEntries(
+    candidates.filter(([path]) => isMissing(spec, path) && !isMissing(complete, path)),
+  );
 }
 
 /** Returns whether the field is absent although its parent is present. */
@@ -111,7 +115,10 @@ function isMissing(spec: Fields, path: string): boolean {
   if (neverRetained.has(path) || !/^[a-zA-Z]\w*(\.\w+)?$/.test(path)) return false;
   const [name = '', member] = path.split('.');
   const parent = member === undefined ? spec : spec[name];
-  return isFields(parent) && parent[member ?? name] === undefined;
+  if (!isFields(parent)) return false;
+  const value = parent[member ?? name];
+  // Pruning leaves an empty target if the CRD does not define its kind.
+  return value === undefined || (path === 'backup.target' && Object.keys(fieldsOf(value)).length === 0);
 }
 
 /** Parses a stored record. If it is malformed, returns the empty record. */

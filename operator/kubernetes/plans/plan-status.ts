@@ -34,10 +34,9 @@ export interface KvorumClusterStatus {
 export function planStatus(facts: StatusFacts): KvorumClusterStatus | null {
   const { observation, view, scale } = facts;
   const { cluster, controller } = observation;
-  const before = cluster.status as Partial<KvorumClusterStatus> | undefined;
   const unsure =
     controller?.settled !== true && cluster.problems.length === 0 && observation.keyProblem === '';
-  if (unsure && before?.phase !== undefined) return null;
+  if (unsure && cluster.status.phase !== undefined) return null;
   const text = statusText(facts);
   const readyWorkers = view.workers.filter(
     ({ podReady, ordinal }) => podReady && ordinal < scale.wanted,
@@ -70,7 +69,7 @@ function partitionsOf({ observation }: StatusFacts): ToldCounts {
 }
 
 function conditionsOf(cluster: KvorumCluster, text: StatusText, wallMs: number): Required<Condition>[] {
-  const before = (cluster.status as { conditions?: Condition[] } | undefined)?.conditions ?? [];
+  const before = cluster.status.conditions ?? [];
   const now = new Date(wallMs).toISOString().replace(/\.\d+Z$/, 'Z');
   return text.conditions.map(({ type, status, reason, message }) => {
     const known = before.find((condition) => condition.type === type);

@@ -9,6 +9,7 @@ import { ObjectRounds } from '../object-rounds.js';
 import type { ObjectRoundsOptions } from '../object-rounds.js';
 import { broughtBackText } from '../objects/velero.js';
 import { patchStatus } from '../patch-status.js';
+import type { StatusUpdate } from '../schemas/parse-fields.js';
 import {
   eventText,
   isOver,
@@ -74,7 +75,7 @@ export class RestoreKeeper {
     this.options.tell(
       isDone ? 'Normal' : 'Warning',
       isDone ? 'KeysRestored' : 'KeyRestoreFailed',
-      `${restore.name}: ${isDone ? eventText(restore, progress) : status.message}`,
+      `${restore.name}: ${isDone ? eventText(restore, progress) : (status.message ?? '')}`,
     );
   }
 
@@ -98,7 +99,7 @@ export class RestoreKeeper {
   }
 
   /** Writes the status if it has changed. Returns false if the write failed. */
-  private async write(restore: KvorumRestore, status: Partial<RestoreStatus>): Promise<boolean> {
+  private async write(restore: KvorumRestore, status: StatusUpdate<RestoreStatus>): Promise<boolean> {
     const known = restore.status as Record<string, unknown>;
     const isEqual = ([name, value]: [string, unknown]) =>
       JSON.stringify(value ?? null) === JSON.stringify(known[name] ?? null);

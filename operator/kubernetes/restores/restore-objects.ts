@@ -1,29 +1,19 @@
 /** Parses KvorumRestore objects and builds their status. */
-import { noKeys } from '../../../core/backup/key-restore-message.js';
-import type { KeyCounts } from '../../../core/backup/key-restore-message.js';
+import type { z } from 'zod';
 import { restoredTexts } from '../../../platform/restore-summary.js';
 import { nothingDone } from '../../backup/key-restores.js';
 import type { KeyRestoreProgress } from '../../backup/key-restores.js';
 import type { ApiObject, Condition } from '../api/api-objects.js';
 import { nameOf, uidOf } from '../api/api-objects.js';
-import { checkedStatus, fieldsOf } from '../objects/untrusted-fields.js';
-import type { Fields } from '../objects/untrusted-fields.js';
 import { isBroughtBack } from '../objects/velero.js';
+import { restoreSpec, restoreStatus } from '../schemas/backup.js';
+import { parseFields } from '../schemas/parse-fields.js';
+import type { StatusUpdate } from '../schemas/parse-fields.js';
+import { withCurrentNames } from '../schemas/renamed-fields.js';
 
 export type RestorePhase = 'Pending' | 'Running' | 'Done' | 'Failed';
 
-export interface RestoreStatus extends KeyCounts {
-  phase: RestorePhase;
-  message: string;
-  /** ID of the source backup. `instant` is the recovery point being restored. */
-  backup: string;
-  instant: string | null;
-  /** Completed partitions out of the backup's total, such as `12/256`. */
-  progress: string;
-  startedAt: string | null;
-  endedAt: string | null;
-  conditions: Required<Condition>[];
-}
+export type RestoreStatus = z.infer<typeof restoreStatus>;
 
 export interface KvorumRestore {
   name: string;
@@ -41,43 +31,31 @@ export interface KvorumRestore {
   isBroughtBack: boolean;
   /** Why the spec is invalid; '' if it is valid. */
   problem: string;
-  status: Partial<RestoreStatus>;
+  status: RestoreStatus;
 }
 
-const textOf = (value: unknown) => (typeof value === 'string' ? value : '');
+const partialSpec = restoreSpec.partial();
 
 export function parseRestore(object: ApiObject): KvorumRestore {
-  const { spec, status } = object as { spec?: unknown; status?: unknown };
-  const { cluster, store, backup, at, prefix, existing, dryRun } = fieldsOf(spec);
-  const atMs = Date.parse(textOf(at));
+  const { spec, status } = withCurrentNames('kvorumrestores', object);
+  const { fields, problems } = parseFields(partialSpec, spec);
+  const { cluster = '', sourceCluster = '', backupID = '', targetTime, prefix, onConflict, dryRun } = fields;
   const createdAtMs = Date.parse(object.metadata?.creationTimestamp ?? '');
+  // A default in place of an invalid or missing field would restore more or different data than requested.
+  const [problem] = [...problems, ...(prefix === undefined ? ['prefix: a value is required'] : [])];
   return {
-    ...{ name: nameOf(object), uid: uidOf(object), cluster: textOf(cluster) },
+    ...{ name: nameOf(object), uid: uidOf(object), cluster },
     createdAtMs: Number.isNaN(createdAtMs) ? 0 : createdAtMs,
-    ...{ store: textOf(store), backup: textOf(backup), atMs: Number.isNaN(atMs) ? null : atMs },
-    prefix: textOf(prefix),
-    existing: existing === 'replace' ? 'replace' : 'keep',
+    store: sourceCluster,
+    backup: backupID,
+    atMs: targetTime === undefined ? null : Date.parse(targetTime),
+    prefix: prefix ?? '',
+    existing: onConflict === 'overwrite' ? 'replace' : 'keep',
     isDryRun: dryRun === true,
     isBroughtBack: isBroughtBack(object),
-    problem: problemOf(fieldsOf(spec)),
-    status: checkedStatus(status, {
-      strings: ['phase', 'message', 'backup', 'instant', 'progress', 'startedAt'],
-      counts: Object.keys(noKeys),
-    }),
+    problem: problem === undefined ? '' : `spec.${problem}`,
+    status: parseFields(restoreStatus, status).fields,
   };
-}
-
-/**
- * Validates the fields whose default would restore more or different data than requested. Returns '' if
- * valid.
- */
-function problemOf({ store = '', backup = '', prefix = '', at, dryRun = false }: Fields): string {
-  const [invalid] =
-    Object.entries({ store, backup, prefix }).find(([, text]) => typeof text !== 'string') ?? [];
-  if (invalid !== undefined) return `spec.${invalid} must be a string`;
-  if (at !== undefined && Number.isNaN(Date.parse(textOf(at))))
-    return 'spec.at must be a time such as 2026-12-18T14:03:00Z';
-  return typeof dryRun === 'boolean' ? '' : 'spec.dryRun must be true or false';
 }
 
 /** Whether the restore is in a terminal phase. */
@@ -97,9 +75,16 @@ export function nextRestore(restores: readonly KvorumRestore[]): KvorumRestore |
 /** Parses the progress that a previous operator recorded in the status. */
 export function progressIn({ status }: KvorumRestore): KeyRestoreProgress {
   const [done = 0, partitions = 0] = (status.progress ?? '').split('/').map(Number);
-  const instantMs = Date.parse(status.instant ?? '');
-  const counts = { ...noKeys };
-  for (const name of Object.keys(counts) as (keyof KeyCounts)[]) counts[name] = status[name] ?? 0;
+  const instantMs = Date.parse(status.recoveryPoint ?? '');
+  const { created = 0, replaced = 0, unchanged = 0, skipped = 0, ownerMissing = 0, expired = 0 } = status;
+  const counts = {
+    created,
+    replaced,
+    equal: unchanged,
+    kept: skipped,
+    ownerless: ownerMissing,
+    ended: expired,
+  };
   return {
     ...nothingDone,
     ...{ backup: status.backup ?? '', instantMs: Number.isNaN(instantMs) ? null : instantMs },
@@ -113,7 +98,7 @@ export function statusOf(
   { isDryRun, prefix, status: before }: KvorumRestore,
   progress: KeyRestoreProgress,
   wallMs: number,
-): RestoreStatus {
+): StatusUpdate<RestoreStatus> {
   const { state, reason, backup, instantMs, partitions, done, counts, changed, kept } = progress;
   const phase = phases[state];
   const isEnded = phase !== 'Running';
@@ -123,11 +108,16 @@ export function statusOf(
   return {
     ...{ phase, message: reason === '' ? found : reason, backup },
     // Keep millisecond precision: an operator that takes over selects the recovery point by this value.
-    instant: instantMs === null ? null : new Date(instantMs).toISOString(),
+    recoveryPoint: instantMs === null ? null : new Date(instantMs).toISOString(),
     progress: `${done}/${partitions}`,
-    ...counts,
+    created: counts.created,
+    replaced: counts.replaced,
+    unchanged: counts.equal,
+    skipped: counts.kept,
+    ownerMissing: counts.ownerless,
+    expired: counts.ended,
     startedAt: before.startedAt ?? now,
-    endedAt: isEnded ? now : null,
+    completedAt: isEnded ? now : null,
     conditions: [condition(before, phase, reason, now)],
   };
 }
@@ -142,22 +132,18 @@ export function eventText({ isDryRun }: KvorumRestore, { counts }: KeyRestorePro
 }
 
 function noneText(prefix: string): string {
-  return `The backup has no keys with the prefix ${JSON.stringify(prefix)}. Select an earlier recovery point with spec.at.`;
+  return `The backup has no keys with the prefix ${JSON.stringify(prefix)}. Select an earlier recovery point with spec.targetTime.`;
 }
 
 /** Returns the status of a restore that cannot be started. It is terminal: retrying requires a new object. */
-export function refusedStatus(
-  { status }: KvorumRestore,
-  message: string,
-  wallMs: number,
-): Partial<RestoreStatus> {
+export function refusedStatus({ status }: KvorumRestore, message: string, wallMs: number): RestoreStatus {
   const now = timeText(wallMs);
   const conditions = [condition(status, 'Failed', message, now)];
-  return { ...status, phase: 'Failed', message, endedAt: now, conditions };
+  return { ...status, phase: 'Failed', message, completedAt: now, conditions };
 }
 
 function condition(
-  { conditions = [] }: Partial<RestoreStatus>,
+  { conditions = [] }: RestoreStatus,
   phase: RestorePhase,
   message: string,
   now: string,

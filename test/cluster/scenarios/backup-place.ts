@@ -4,9 +4,9 @@ import { waitFor } from '../commands.js';
 import type { Kubernetes } from '../kubernetes.js';
 import type { Trial } from '../trial.js';
 
-/** A backup target in the format of the Helm values `cluster.backup` and `cluster.restore`. */
+/** A backup target in the format of the Helm value `cluster.backup`. */
 export interface BackupPlace {
-  target: { claim: { name: string } } | { s3: Record<string, string> };
+  target: { persistentVolumeClaim: { claimName: string } } | { s3: Record<string, string> };
   credentials?: { secretName: string };
 }
 
@@ -25,7 +25,7 @@ export async function backupPlace({ kubernetes, installation }: Trial): Promise<
       ...{ apiVersion: 'v1', kind: 'PersistentVolumeClaim', metadata: { name } },
       spec: { accessModes: ['ReadWriteOnce'], resources: { requests: { storage: '10Gi' } } },
     });
-    return { target: { claim: { name } } };
+    return { target: { persistentVolumeClaim: { claimName: name } } };
   }
   const spec = parseTarget(text);
   if (spec === null || !('s3' in spec)) throw new Error(`${text} is no bucket: s3://BUCKET/PREFIX`);

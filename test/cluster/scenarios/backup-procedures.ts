@@ -142,7 +142,7 @@ class Procedures {
     const { kubernetes } = this.trial;
     const name = uniqueName();
     const example = parse(
-      inlineCode('testRestore: {every: 7d, identity').replace('…', 'kv-backup-key'),
+      inlineCode('testRestore: {interval: 7d, decryptionKey').replace('…', 'kv-backup-key'),
     ) as object;
     const spec = { cluster: kubernetes.release, schedule: '0 0 1 1 *', ...example };
     await this.apply({
@@ -153,10 +153,10 @@ class Procedures {
     });
     const status = await waitFor('the test restore', stepMsMax, async () => {
       const found = await kubernetes.get<{ status?: Record<string, string> }>('kvorumbackupschedule', name);
-      return found.status?.testTriedTime === undefined ? undefined : found.status;
+      return found.status?.lastTestTime === undefined ? undefined : found.status;
     });
     await kubernetes.kubectl(['delete', 'kvorumbackupschedule', name]);
-    if (status.testedTime === undefined)
+    if (status.lastSuccessfulTestTime === undefined)
       throw new Error(`the test restore failed: ${status.testMessage ?? ''}`);
   }
 
@@ -194,9 +194,9 @@ class Procedures {
 
   /** Returns the Helm options that point the page's bucket to the test server. */
   private bucket(field: 'backup' | 'restore'): string[] {
-    const log = field === 'backup' ? [`backup.log.every=${logEverySeconds}s`] : [];
+    const log = field === 'backup' ? [`backup.logArchive.interval=${logEverySeconds}s`] : [];
     return set(
-      `${field}.target.s3.endpoint=${this.endpoint}`,
+      `${field}.${field === 'backup' ? 'target' : 'source'}.s3.endpoint=${this.endpoint}`,
       `${field}.credentials.secretName=kv-backup`,
       ...log,
     );

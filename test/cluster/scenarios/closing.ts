@@ -28,7 +28,7 @@ export function closing(trial: Trial): Promise<void> {
         return isOver ? true : undefined;
       });
     };
-    await reach('observe', 'optional', 'ClientAuthNotEnforced');
+    await reach('permissive', 'optional', 'ClientAuthNotEnforced');
     await waitFor('a client by TLS', spreadMsMax, async () => {
       await load.speak(`${release}.${namespace}`);
       return true;
@@ -37,9 +37,9 @@ export function closing(trial: Trial): Promise<void> {
     await kubernetes.kubectl(['delete', 'secret', `${release}-tls`]);
     await pause(certificateSpreadMs);
     await changeClusterKey(kubernetes);
-    await reach('observe', 'optional', 'ClientAuthNotEnforced');
+    await reach('permissive', 'optional', 'ClientAuthNotEnforced');
     await load.speak();
-    await reach('open', 'none', 'ClientAuthNotEnforced');
+    await reach('disabled', 'none', 'ClientAuthNotEnforced');
     return { harmedAt };
   });
 }

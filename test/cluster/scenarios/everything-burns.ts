@@ -30,7 +30,7 @@ export function everythingBurns(trial: Trial): Promise<void> {
   return recorded(trial, 'everything burns, restored', promise, async (row) => {
     const { kubernetes } = trial;
     const place = await backupPlace(trial);
-    const backup = jsonValue('backup', { ...place, log: { every: `${logEverySeconds}s` } });
+    const backup = jsonValue('backup', { ...place, logArchive: { interval: `${logEverySeconds}s` } });
     await trial.helmUpgrade(backup);
     await kubernetes.waitUntilReplicated(installMsMax);
     const load = await trial.loadOnSomeNode();
@@ -47,7 +47,8 @@ export function everythingBurns(trial: Trial): Promise<void> {
 
     const startedAt = performance.now();
     const sinceThenS = () => Math.round((performance.now() - startedAt) / 100) / 10;
-    await trial.helmUpgrade([...backup, ...jsonValue('restore', place)]);
+    const { target: source, credentials } = place;
+    await trial.helmUpgrade([...backup, ...jsonValue('restore', { source, credentials })]);
     await waitFor('the store to serve again', restoreMsMax, () => readRows(trial, `${prefix}kept/0`));
     const servedAfterS = sinceThenS();
     const [found, replicatedAfterS] = await Promise.all([

@@ -294,7 +294,7 @@ describeWith('helm')('the rendered chart', () => {
     const own = (...options: string[]) =>
       template(...options).find(({ kind }) => kind === 'KvorumAccess')?.spec?.subjects;
     expect(own()).toEqual([{ serviceAccount: { namespace: 'shop', name: '*' } }]);
-    expect(own('--set', 'cluster.clients.ownNamespace=false')).toBeUndefined();
+    expect(own('--set', 'cluster.clients.grantNamespaceAccess=false')).toBeUndefined();
     expect(own('--is-upgrade')).toBeDefined();
   });
 

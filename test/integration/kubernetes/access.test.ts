@@ -114,7 +114,7 @@ it('rejects an invalid object, reports it in its status, and enforces the others
   await cluster.time.run(spreadMs);
   expect(names(cluster)).toEqual(['carts']);
   expect(told(cluster, 'broken')).toMatchObject({ enforcedBy: '', ready: 'False', reason: 'InvalidSpec' });
-  expect(told(cluster, 'broken').message).toContain('"a*b" in spec.rules[0].keys has a *');
+  expect(told(cluster, 'broken').message).toContain('spec.rules[0].keys[0]: "a*b" has a *');
 });
 
 it('names an ambiguous object in the policy, for workers to report, until it is removed', async () => {

@@ -17,7 +17,7 @@ it('serves the PVC from a dedicated pod while it is configured, without restarti
   cluster.startOperator();
   await reached(() => cluster.condition('Ready') === 'True');
   const before = workers();
-  cluster.patchSpec({ backup: { target: { claim: { name: 'nightly' } } } });
+  cluster.patchSpec({ backup: { target: { persistentVolumeClaim: { claimName: 'nightly' } } } });
   await reached(() => server()?.spec?.replicas === 1);
   expect(cluster.api.find('api/v1/services', 'kv-backups')).toBeDefined();
   cluster.patchSpec({ backup: null });

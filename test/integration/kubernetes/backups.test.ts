@@ -136,7 +136,7 @@ async function reached(holds: () => boolean, withinMs = 20_000): Promise<void> {
 
 describe('KvorumBackup', () => {
   it('starts a backup and reports its progress and result', async () => {
-    create('KvorumBackup', 'one', { deadline: '2h', keepUntil: '2027-03-01T00:00:00Z' });
+    create('KvorumBackup', 'one', { timeout: '2h', retainUntil: '2027-03-01T00:00:00Z' });
     startKeeper();
     await reached(() => statusOf('one')?.phase === 'Running');
     expect(backups.wishes).toEqual([
@@ -145,8 +145,8 @@ describe('KvorumBackup', () => {
     expect(statusOf('one')).toMatchObject({ progress: '3/8', size: '1.0 MB' });
     backups.end('Completed');
     await reached(() => statusOf('one')?.phase === 'Completed');
-    expect(statusOf('one')).toMatchObject({ instant: '2026-01-01T00:00:00Z', progress: '8/8' });
-    expect(statusOf('one')?.conditions.map(({ type, status }) => `${type} ${status}`)).toEqual([
+    expect(statusOf('one')).toMatchObject({ recoveryPoint: '2026-01-01T00:00:00Z', progress: '8/8' });
+    expect(statusOf('one')?.conditions?.map(({ type, status }) => `${type} ${status}`)).toEqual([
       'Complete True',
       'Verified True',
     ]);
@@ -184,7 +184,7 @@ describe('KvorumBackup', () => {
     ['Good', 'Good'],
     ['Checking', 'Failed'],
   ])('with the 0.2.0 phase %s is neither run again nor deleted, and ends as %s', async (phase, final) => {
-    create('KvorumBackupSchedule', 'nightly', { schedule: '0 3 * * *', keep: { daily: 2 } });
+    create('KvorumBackupSchedule', 'nightly', { schedule: '0 3 * * *', retention: { daily: 2 } });
     createWithStatus('old', { phase, id: '2025-1' }, 'nightly');
     startKeeper();
     await time.run(60_000);
@@ -226,7 +226,7 @@ describe('KvorumBackup', () => {
 
 describe('KvorumBackupSchedule', () => {
   it('creates one backup when due, and deletes the objects of expired backups', async () => {
-    create('KvorumBackupSchedule', 'hourly', { schedule: '17 * * * *', keep: { hourly: 2 } });
+    create('KvorumBackupSchedule', 'hourly', { schedule: '17 * * * *', retention: { hourly: 2 } });
     startKeeper();
     await reached(() => names().length === 1, hourMs);
     expect(names()).toEqual(['hourly-202601010017']);
@@ -243,13 +243,13 @@ describe('KvorumBackupSchedule', () => {
   });
 
   it('applies the retention of all schedules in one pass per backup', async () => {
-    create('KvorumBackupSchedule', 'hourly', { schedule: '1 * * * *', keep: { hourly: 24 } });
+    create('KvorumBackupSchedule', 'hourly', { schedule: '1 * * * *', retention: { hourly: 24 } });
     create('KvorumBackupSchedule', 'monthly', {
       schedule: '0 3 1 * *',
       suspend: true,
-      keep: { monthly: 12 },
+      retention: { monthly: 12 },
     });
-    create('KvorumBackupSchedule', 'invalid', { schedule: 'never', keep: { weekly: 3 } });
+    create('KvorumBackupSchedule', 'invalid', { schedule: 'never', retention: { weekly: 3 } });
     startKeeper();
     await reached(() => statusOf('hourly-202601010001')?.phase === 'Running', hourMs);
     backups.end('Completed');
@@ -259,7 +259,7 @@ describe('KvorumBackupSchedule', () => {
   });
 
   it('applies no retention from the objects that it cached in an earlier term', async () => {
-    create('KvorumBackupSchedule', 'nightly', { schedule: '0 3 * * *', keep: { daily: 2 } });
+    create('KvorumBackupSchedule', 'nightly', { schedule: '0 3 * * *', retention: { daily: 2 } });
     create('KvorumBackup', 'first', {});
     let canList = true;
     const keeper = startKeeper(backups, { forbidden: ({ method }) => method === 'GET' && !canList });
@@ -267,7 +267,7 @@ describe('KvorumBackupSchedule', () => {
     backups.end('Completed');
     await reached(() => backups.surveys.length === 2);
     keeper.stop();
-    create('KvorumBackupSchedule', 'monthly', { schedule: '0 3 1 * *', keep: { monthly: 12 } });
+    create('KvorumBackupSchedule', 'monthly', { schedule: '0 3 1 * *', retention: { monthly: 12 } });
     canList = false;
     keeper.start();
     await time.run(10_000);
@@ -288,7 +288,7 @@ describe('KvorumBackupSchedule', () => {
   });
 
   it('retries a failed retention pass', async () => {
-    create('KvorumBackupSchedule', 'nightly', { schedule: '0 3 * * *', keep: { daily: 2 } });
+    create('KvorumBackupSchedule', 'nightly', { schedule: '0 3 * * *', retention: { daily: 2 } });
     backups.surveyFailure = 'AccessDenied';
     startKeeper();
     await reached(() => backups.surveys.length === 1);

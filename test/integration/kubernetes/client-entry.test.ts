@@ -84,7 +84,7 @@ describe('a new cluster', () => {
   });
 
   it('disables authentication and TLS if the spec requests it', async () => {
-    const cluster = await created({ clients: { auth: 'open', tls: 'none' } });
+    const cluster = await created({ clients: { auth: 'disabled', tls: 'none' } });
     await reached(cluster, () => tlsOf(cluster) === 'none');
     expect(ports(cluster)).toEqual([80]);
     expect(secured(cluster)).toMatchObject({ status: 'False', reason: 'ClientAuthNotEnforced' });
@@ -92,7 +92,7 @@ describe('a new cluster', () => {
 });
 
 it('an unsecured cluster reports its state, and can be secured step by step without a restart', async () => {
-  const cluster = await created({ clients: { auth: 'open', tls: 'none' } });
+  const cluster = await created({ clients: { auth: 'disabled', tls: 'none' } });
   expect(secured(cluster)?.message).toMatch(/spec\.clients\.auth is disabled.*Enable authentication and TLS/);
   const before = generation(cluster);
   cluster.patchSpec({ clients: { auth: 'enforce', tls: 'optional' } });

@@ -16,7 +16,7 @@ import { newModel, policyOf, stored, until } from './secured-model.js';
 jest.setTimeout(120_000);
 
 const clients = { auth: 'enforce', tls: 'required' };
-const backup = { target: { claim: { name: 'backups' } } };
+const backup = { target: { persistentVolumeClaim: { claimName: 'backups' } } };
 
 /** Returns an earlier CRD that lacks some spec fields. */
 function older(resource: CustomResource, fields: string[] = []): ApiObject {
@@ -121,7 +121,7 @@ describe.each(Object.keys(permissions) as Permission[])('an operator that %s CRD
     expect([...settings]).toEqual(['enforce required 1']);
     expect(conditionOf(cluster, 'Degraded')?.reason).toBe(isWritten ? 'FieldsPruned' : 'Healthy');
     if (!isWritten) expect(clusterObject(cluster).spec).toMatchObject({ clients, backup });
-    cluster.patchSpec({ clients: { ...clients, auth: 'observe' }, backup });
+    cluster.patchSpec({ clients: { ...clients, auth: 'permissive' }, backup });
     await until(cluster, () => policyOf(cluster)?.mode === 'permissive');
     await until(cluster, () => cluster.condition('Degraded') === 'False');
   });
@@ -159,14 +159,14 @@ describe('while the KvorumCluster CRD is outdated', () => {
 
   it('a cluster with authentication and TLS explicitly disabled keeps that setting', async () => {
     const cluster = newModel();
-    cluster.createCluster({ clients: { auth: 'open', tls: 'none' }, backup });
+    cluster.createCluster({ clients: { auth: 'disabled', tls: 'none' }, backup });
     cluster.startOperator();
     await until(cluster, () => policyOf(cluster) !== undefined);
     const settings = observeSettings(cluster);
     install(cluster, pruningCrd);
     expireWatches(cluster);
     await cluster.time.run(20_000);
-    expect([...settings]).toEqual(['open none 1']);
+    expect([...settings]).toEqual(['disabled none 1']);
   });
 });
 
@@ -181,8 +181,8 @@ describe('a field that the user removes', () => {
     await cluster.time.run(20_000);
     expect([...settings]).toEqual(['enforce required 1', 'enforce required 0']);
     expect([cluster.condition('BackupHealthy'), cluster.condition('Degraded')]).toEqual(['False', 'False']);
-    cluster.patchSpec({ clients: { auth: 'open', tls: 'none' } });
-    await until(cluster, () => settings.has('open none 0'));
+    cluster.patchSpec({ clients: { auth: 'disabled', tls: 'none' } });
+    await until(cluster, () => settings.has('disabled none 0'));
   });
 });
 
@@ -242,7 +242,7 @@ describe('while another CRD prunes spec fields', () => {
   });
 
   it.each([
-    ['kvorumbackups', 'keepUntil', { keepUntil: '2030-01-01T00:00:00Z' }],
+    ['kvorumbackups', 'retainUntil', { retainUntil: '2030-01-01T00:00:00Z' }],
     ['kvorumbackupschedules', 'suspend', { schedule: '0 3 * * *', suspend: true }],
     ['kvorumrestores', 'dryRun', { dryRun: true }],
   ] as const)('%s are not processed without %s', async (resource, field, spec) => {

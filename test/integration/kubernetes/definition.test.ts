@@ -56,12 +56,17 @@ function withDescription(description: string): object {
 
 const refusals: { what: string; spec: object; says: RegExp }[] = [
   {
+    what: 'both names of a field',
+    spec: { readMode: 'lease', reads: 'confirmed' },
+    says: /deprecated name of readMode/,
+  },
+  {
     what: 'fewer workers than replicas',
     spec: { workers: 3, replicationFactor: 5 },
     says: /workers must be at least replicationFactor/,
   },
   { what: 'fewer workers than three copies take', spec: { workers: 2 }, says: /cannot be lowered below 3/ },
-  { what: 'reads by something else', spec: { reads: 'hearsay' }, says: /reads/ },
+  { what: 'reads by something else', spec: { readMode: 'hearsay' }, says: /readMode/ },
   { what: 'another number of partitions', spec: { partitions: 128 }, says: /partitions cannot be changed/ },
   { what: 'partitions that are no power of two', spec: { partitions: 100 }, says: /must be a power of two/ },
   {

@@ -17,8 +17,8 @@ jest.setTimeout(120_000);
 
 const statefulSets = 'apis/apps/v1/statefulsets';
 const secrets = 'api/v1/secrets';
-const backup = { target: { claim: { name: 'backups' } } };
-const open = { clients: { auth: 'open', tls: 'none' } };
+const backup = { target: { persistentVolumeClaim: { claimName: 'backups' } } };
+const open = { clients: { auth: 'disabled', tls: 'none' } };
 
 const forbidding = (part: string, method?: string): TransportFaults => ({
   forbidden: (request: ApiRequest) =>
@@ -139,24 +139,27 @@ describe('a new cluster requires a token and TLS', () => {
   });
 });
 
-describe.each([{}, { backup: '2026-12-18T03-17-02Z' }])('with restore %j, which has no target', (restore) => {
-  it('a new cluster is rejected instead of starting empty', async () => {
-    const cluster = newModel();
-    cluster.createCluster({ backup, restore });
-    cluster.startOperator();
-    await cluster.time.run(20_000);
-    expect(cluster.api.all(statefulSets)).toEqual([]);
-    const message = expect.stringContaining('restore.target');
-    expect(cluster.status).toMatchObject({ phase: 'InvalidSpec', message });
-  });
+describe.each([{}, { backupID: '2026-12-18T03-17-02Z' }])(
+  'with restore %j, which has no source',
+  (restore) => {
+    it('a new cluster is rejected instead of starting empty', async () => {
+      const cluster = newModel();
+      cluster.createCluster({ backup, restore });
+      cluster.startOperator();
+      await cluster.time.run(20_000);
+      expect(cluster.api.all(statefulSets)).toEqual([]);
+      const message = expect.stringContaining('restore.source');
+      expect(cluster.status).toMatchObject({ phase: 'InvalidSpec', message });
+    });
 
-  it('an existing cluster keeps running', async () => {
-    const cluster = await running();
-    cluster.patchSpec({ restore });
-    await cluster.time.run(20_000);
-    expect(cluster.status).toMatchObject({ phase: 'Running' });
-  });
-});
+    it('an existing cluster keeps running', async () => {
+      const cluster = await running();
+      cluster.patchSpec({ restore });
+      await cluster.time.run(20_000);
+      expect(cluster.status).toMatchObject({ phase: 'Running' });
+    });
+  },
+);
 
 describe('a running cluster', () => {
   it('survives an exception during reconciliation', async () => {
@@ -203,29 +206,33 @@ describe('an invalid value is reported and never replaced by a weaker default', 
     ['clients.auth', { clients: { auth: 'Enforce' } }, { auth: 'enforce' }],
     ['clients.tls', { clients: { tls: 'mutual' } }, { tls: 'required' }],
     ['clients.audit', { clients: { audit: true } }, { audit: 'all' }],
-    ['clients.localDoor', { clients: { localDoor: 'false' } }, { localDoor: false }],
+    [
+      'clients.allowUnauthenticatedLoopback',
+      { clients: { allowUnauthenticatedLoopback: 'false' } },
+      { localDoor: false },
+    ],
     ['clients.issuerRef', { clients: { issuerRef: 'company-ca' } }, {}],
     ['clients', { clients: 'enforce' }, { auth: 'enforce', tls: 'required' }],
-    ['reads', { reads: 'quorum' }, {}],
+    ['readMode', { readMode: 'stale' }, {}],
     ['backup.encryption', { backup: { ...backup, encryption: 'age1' } }, { backup: { target: null } }],
     [
       'backup.encryption.recipients',
       { backup: { ...backup, encryption: { recipients: 'age1' } } },
       { backup: { target: null } },
     ],
-    ['backup.log.keep', { backup: { log: { keep: '999999999999999d' } } }, {}],
-    ['restore.at', { restore: { ...backup, at: 'yesterday' } }, {}],
+    ['backup.logArchive.retention', { backup: { logArchive: { retention: '999999999999999d' } } }, {}],
+    ['restore.targetTime', { restore: { source: backup.target, targetTime: 'yesterday' } }, {}],
   ])('in %s', (field, spec, parsed) => {
     expect(clusterOf(spec)).toMatchObject({
       spec: parsed,
-      problems: [expect.stringContaining(`${field} must`)],
+      problems: [expect.stringContaining(`${field}: `)],
     });
   });
 
-  it.each([{ dryRun: 'true' }, { prefix: 7 }, { at: 'yesterday' }, { backup: 2026 }])(
+  it.each([{ dryRun: 'true' }, { prefix: 7 }, { targetTime: 'yesterday' }, { backupID: 2026 }])(
     'in a KvorumRestore: %j',
     (spec) => {
-      expect(parseRestore({ spec } as object).problem).toContain(`spec.${Object.keys(spec).join()} must`);
+      expect(parseRestore({ spec } as object).problem).toContain(`spec.${Object.keys(spec).join()}: `);
     },
   );
 });

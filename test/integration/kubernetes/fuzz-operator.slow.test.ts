@@ -12,7 +12,7 @@ jest.setTimeout(400_000);
 
 /** The fake API server copies objects recursively. The unit tests cover deeper values. */
 const depth = 50;
-const backup = { target: { claim: { name: 'backups' } } };
+const backup = { target: { persistentVolumeClaim: { claimName: 'backups' } } };
 
 async function running(): Promise<ModelCluster> {
   const cluster = newModel();

@@ -115,7 +115,7 @@ async function reached(holds: () => boolean, withinMs = 20_000): Promise<void> {
 
 describe('KvorumRestore', () => {
   it('is not repeated by an operator that cached it in an earlier term', async () => {
-    create('one', { existing: 'replace' });
+    create('one', { onConflict: 'overwrite' });
     const first = new Operator();
     await time.run(1_000);
     first.keeper.stop();
@@ -146,7 +146,7 @@ describe('KvorumRestore', () => {
   });
 
   it('has a worker restore the keys, and reports the result', async () => {
-    create('one', { existing: 'replace', at: '2026-01-01T00:00:00Z' });
+    create('one', { onConflict: 'overwrite', targetTime: '2026-01-01T00:00:00Z' });
     const operator = new Operator();
     await reached(() => asked() === 1);
     const { order } = lastWork();
@@ -212,7 +212,7 @@ describe('KvorumRestore', () => {
   });
 
   it('is not run again when Velero restores the object without its status', async () => {
-    create('old', { existing: 'replace' }, { 'velero.io/restore-name': 'after-the-fire' });
+    create('old', { onConflict: 'overwrite' }, { 'velero.io/restore-name': 'after-the-fire' });
     new Operator();
     await reached(() => statusOf('old')?.phase === 'Failed');
     expect(statusOf('old')?.message).toContain('Create a new object');

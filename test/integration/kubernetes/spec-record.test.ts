@@ -10,7 +10,7 @@ jest.setTimeout(120_000);
 
 const configMaps = 'api/v1/configmaps';
 const statefulSets = 'apis/apps/v1/statefulsets';
-const backup = { target: { claim: { name: 'backups' } } };
+const backup = { target: { persistentVolumeClaim: { claimName: 'backups' } } };
 
 async function running(spec: object = {}, cluster = newModel()): Promise<ModelCluster> {
   cluster.createCluster({ workers: 3, partitions: 2, ...spec });
@@ -57,7 +57,7 @@ describe('a field that the user removes under an older CRD stays removed', () =>
 });
 
 describe('write access to ConfigMaps does not weaken a cluster', () => {
-  const forged = { clients: { auth: 'open', tls: 'none' }, backup };
+  const forged = { clients: { auth: 'disabled', tls: 'none' }, backup };
 
   it.each([{ retained: forged }, { spec: forged, revision: 999 }])('by the record %j', async (fields) => {
     const cluster = await running();
@@ -99,7 +99,7 @@ it('an operator that may not read the record reports it and performs failover', 
 });
 
 it('accepts a long log retention in seconds, as the CRD does', () => {
-  expect(clusterOf({ backup: { ...backup, log: { keep: '315360000s' } } })).toMatchObject({
+  expect(clusterOf({ backup: { ...backup, logArchive: { retention: '315360000s' } } })).toMatchObject({
     problems: [],
     spec: { backup: { log: { keepMs: 315_360_000_000 } } },
   });

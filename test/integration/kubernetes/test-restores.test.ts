@@ -14,7 +14,7 @@ const dayMs = 86_400_000;
 const group = 'apis/kvorum.dev/v1alpha1';
 const jobs = 'apis/batch/v1/jobs';
 const spec = {
-  ...{ workers: 4, replicationFactor: 2, storage: { size: '10Gi' }, image: 'kvorum:1' },
+  ...{ workers: 6, replicationFactor: 3, storage: { size: '10Gi' }, image: 'kvorum:1' },
   backup: { target: { s3: { bucket: 'acme', region: 'eu' } }, credentials: { secretName: 'keys' } },
 };
 
@@ -29,7 +29,7 @@ beforeEach(() => {
   told = [];
   measured = new BackupMeasurements();
   create(`${group}/namespaces/default/kvorumbackupschedules`, 'nightly', {
-    spec: { cluster: 'kv', schedule: '17 3 * * *', testRestore: { every: '7d' } },
+    spec: { cluster: 'kv', schedule: '17 3 * * *', testRestore: { interval: '7d' } },
   });
 });
 
@@ -81,7 +81,17 @@ function end(report: object | null): void {
       copy.status = { containerStatuses: [{ state: { terminated: { message } } }] };
     });
   api.update(job, (copy) => {
-    copy.status = { conditions: [{ type: 'Complete', status: 'True' }] };
+    copy.status = {
+      conditions: [
+        {
+          type: 'Complete',
+          status: 'True',
+          reason: 'Completed',
+          message: '',
+          lastTransitionTime: '2026-01-01T00:00:00Z',
+        },
+      ],
+    };
   });
 }
 
@@ -94,7 +104,15 @@ describe('a test restore', () => {
     createBackup('new', {
       phase: 'Completed',
       id: '2026-02',
-      conditions: [{ type: 'Complete', status: 'True' }],
+      conditions: [
+        {
+          type: 'Complete',
+          status: 'True',
+          reason: 'Completed',
+          message: '',
+          lastTransitionTime: '2026-01-01T00:00:00Z',
+        },
+      ],
     });
     createBackup('bad', { phase: 'Partial', id: '2026-03' });
     const tests = started();
@@ -107,7 +125,7 @@ describe('a test restore', () => {
       { name: 'KVORUM_SOURCE_CLUSTER', value: 'default/kv' },
       { name: 'KVORUM_STORE', value: 'default/kv' },
     ]);
-    // Space for one replica of all data: 40 GiB of volumes at a replication factor of 2.
+    // Space for one replica of all data: 60 GiB of volumes at a replication factor of 3.
     const volume = pod?.volumes?.find(({ name }) => name === 'scratch');
     expect(volume?.ephemeral?.volumeClaimTemplate?.spec?.resources?.requests?.storage).toBe(
       String(20 * 2 ** 30),

@@ -33,39 +33,48 @@ describe('an access policy file', () => {
   it.each([
     ['', 'no document of the kind KvorumAccess'],
     ['a: [', 'Flow sequence'],
-    ['just text', 'the document is missing, or has no fields'],
-    ['kind: KvorumCluster', "begins with 'apiVersion: kvorum.dev/v1alpha1' and 'kind: KvorumAccess'"],
+    ['just text', 'the document: Invalid input: expected object'],
+    ['kind: KvorumCluster', 'apiVersion: Invalid input: expected "kvorum.dev/v1alpha1"'],
     [document(`{${subjects}, ${rules}}`, "''"), 'metadata.name'],
-    [document(`{${subjects}}`), 'carts: spec.rules is missing'],
-    [document(`{${rules}}`), 'carts: spec.subjects is missing'],
-    [document(`{${subjects}, ${rules}, limit: {}}`), 'spec has the unknown field "limit"'],
+    [document(`{${subjects}}`), 'carts: spec.rules: Invalid input: expected array'],
+    [document(`{${rules}}`), 'carts: spec.subjects: Invalid input: expected array'],
+    [document(`{${subjects}, ${rules}, limit: {}}`), 'spec: Unrecognized key: "limit"'],
     [
       document(`{${subjects}, ${rules}, limits: {requestsPerSecond: many}}`),
-      'requestsPerSecond is no number such as 200 or 50Mi ("many")',
+      'requestsPerSecond: expected a positive quantity such as 200 or 50Mi',
     ],
     [
       document(`{subjects: [{serviceAccount: {name: a}}], ${rules}}`),
-      'serviceAccount.namespace is not a namespace',
+      'serviceAccount.namespace: expected a namespace',
     ],
     [
       document(`{subjects: [{serviceAccount: {namespace: a, name: b}}], ${rules}}`),
       'carts: outside Kubernetes nobody vouches for',
     ],
-    [document(`{subjects: [{user: a}], ${rules}}`), 'the unknown field "user"'],
-    [document(`{subjects: [{tokenSha256: ${hash}, oidc: {}}], ${rules}}`), 'has to be one of tokenSha256'],
+    [document(`{subjects: [{user: a}], ${rules}}`), 'Unrecognized key: "user"'],
+    [
+      document(`{subjects: [{tokenSha256: ${hash}, serviceAccount: {namespace: a, name: b}}], ${rules}}`),
+      'expected exactly one of tokenSha256',
+    ],
     [
       document(`{${subjects}, rules: [{keys: ['{namespace}/*'], verbs: [read]}]}`),
-      '{namespace} stands for the namespace of a ServiceAccount',
+      '{namespace} requires every subject to be a ServiceAccount',
     ],
-    [document(`{subjects: [{tokenSha256: abc}], ${rules}}`), 'tokenSha256 is not 64 hexadecimal digits'],
-    [document(`{subjects: [{tokenSha256: ${'1'.repeat(64)}}], ${rules}}`), 'put it in quotes'],
-    [document(`{${subjects}, rules: [{keys: [a], verbs: [list]}]}`), 'has "list", and there are read, write'],
-    [document(`{${subjects}, rules: [{verbs: [read]}]}`), 'spec.rules[0].keys is missing'],
+    [document(`{subjects: [{tokenSha256: abc}], ${rules}}`), 'tokenSha256: expected 64 hexadecimal digits'],
+    [document(`{subjects: [{tokenSha256: ${'1'.repeat(64)}}], ${rules}}`), 'digits in quotes'],
+    [
+      document(`{${subjects}, rules: [{keys: [a], verbs: [list]}]}`),
+      'verbs[0]: expected one of read, write, delete, view, not "list"',
+    ],
+    [document(`{${subjects}, rules: [{verbs: [read]}]}`), 'spec.rules[0]: keys is required'],
     [
       document(`{${subjects}, rules: [{keys: ['a*b'], verbs: [read]}]}`),
-      '"a*b" in spec.rules[0].keys has a *',
+      'spec.rules[0].keys[0]: "a*b" has a *',
     ],
-    [document(`{${subjects}, rules: [{keys: [7], verbs: [read]}]}`), '7 in spec.rules[0].keys is no text'],
+    [
+      document(`{${subjects}, rules: [{keys: [7], verbs: [read]}]}`),
+      'spec.rules[0].keys[0]: expected a string',
+    ],
     [`${document(`{${subjects}, ${rules}}`)}---\nkind: Secret\n`, 'document 2: '],
     [`${head}${head}`, 'Map keys must be unique'],
   ])('is rejected if it is invalid: %#', (text, reason) => {
@@ -108,6 +117,6 @@ describe('the serialized access policy', () => {
     const grant = { name: 'later', spec: { subjects: [{ face: 'kind' }], rules: [{ verbs: ['view'] }] } };
     const { rules: read, leftOut } = readRules(JSON.stringify({ mode: 'later', grants: [grant] }));
     expect(read).toEqual({ mode: 'enforce', grants: [], issuers: [] });
-    expect(leftOut).toEqual([expect.stringContaining('unknown field "face"')]);
+    expect(leftOut).toEqual([expect.stringContaining('Unrecognized key: "face"')]);
   });
 });

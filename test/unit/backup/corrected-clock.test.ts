@@ -38,11 +38,11 @@ it('continues the schedule of a single-host cluster after a clock correction', (
 });
 
 it('continues a Kubernetes backup schedule after a clock correction, without duplicates', () => {
-  const madeAt = (time: number) => ({ status: { lastTime: new Date(time).toISOString() } });
+  const madeAt = (time: number) => ({ status: { lastScheduleTime: new Date(time).toISOString() } });
   const schedule = { times, timeZone: null, suspended: false, createdAtMs: startMs - yearMs };
   const dueAt = startMs + 17 * 60_000;
-  const due = (lastTime: number, wallMs: number) =>
-    dueTime({ ...schedule, ...madeAt(lastTime) } as unknown as KvorumBackupSchedule, wallMs);
+  const due = (lastScheduleTime: number, wallMs: number) =>
+    dueTime({ ...schedule, ...madeAt(lastScheduleTime) } as unknown as KvorumBackupSchedule, wallMs);
   expect(due(dueAt + yearMs, dueAt)).toBe(dueAt);
   expect(due(dueAt, dueAt - 1_000)).toBeNull();
   expect(due(dueAt, dueAt + 1_000)).toBeNull();

@@ -122,12 +122,12 @@ describe('Kubernetes examples', () => {
   });
 
   it.each([
-    ...['dryRun:', 'existing:', 'at:', 'backup:', 'store:', 'prefix:'].map((field) => [
+    ...['dryRun:', 'onConflict:', 'targetTime:', 'backupID:', 'sourceCluster:', 'prefix:'].map((field) => [
       'KvorumRestore',
       field,
     ]),
-    ['KvorumBackupSchedule', 'testRestore: {every: 7d}'],
-    ['KvorumBackupSchedule', 'testRestore: {every: 7d, identity'],
+    ['KvorumBackupSchedule', 'testRestore: {interval: 7d}'],
+    ['KvorumBackupSchedule', 'testRestore: {interval: 7d, decryptionKey'],
   ])('%s accepts the inline example `%s`', (kind, start) => {
     const required = kind === 'KvorumRestore' ? { prefix: 'users/' } : { schedule: '17 3 * * *' };
     const fields = parse(inlineCode(start).replace('…', 'example')) as Fields;

@@ -140,11 +140,11 @@ describe('the generated objects of a cluster', () => {
   });
 
   it('pass valid settings to the worker', () => {
-    const rebalance = { maxConcurrentCopies: 5 };
+    const rebalance = { maxConcurrentTransfers: 5 };
     const allowedOrigins = ['https://app.example', 'http://[::1]:5173'];
     const heartbeat = { intervalMs: 300, timeoutMs: 1_200 };
     const doors = { allowedHosts: ['kv.example'], allowedOrigins };
-    const spec = { heartbeat, rebalance, reads: 'confirmed', ...doors };
+    const spec = { heartbeat, rebalance, readMode: 'quorum', ...doors };
     const env = templateOf(spec).spec.containers[0]?.env ?? [];
     const environment = Object.fromEntries(env.map(({ name, value }) => [name, value ?? 'kv-worker-0']));
     const program = { name: 'worker', description: '' };
@@ -214,15 +214,15 @@ describe('the KvorumCluster spec', () => {
   it.each<[object, RegExp]>([
     [{ workers: 2, replicationFactor: 3 }, /at least replicationFactor/],
     [{ partitions: 100 }, /power of two/],
-    [{ storage: { size: 'large' } }, /is no size/],
+    [{ storage: { size: 'large' } }, /^storage.size: /],
     [{ heartbeat: { intervalMs: 2_000 } }, /heartbeatTimeoutMs/],
-    [{ replacementDelaySeconds: 1 }, /replacementDelayMs/],
+    [{ replacementDelaySeconds: 1 }, /^replacementDelaySeconds: /],
   ])('reports a validation error for %j', (spec, problem) => {
     expect(clusterOf(spec).problems.join('\n')).toMatch(problem);
   });
 
   it('requires an image, either in the spec or as a default', () => {
-    expect(parseKvorumCluster({ spec: {} } as object, null).problems.join()).toMatch(/image must be given/);
+    expect(parseKvorumCluster({ spec: {} } as object, null).problems.join()).toMatch(/image must be set/);
     expect(parseKvorumCluster({ spec: {} } as object, 'kvorum:1').spec.image).toBe('kvorum:1');
   });
 

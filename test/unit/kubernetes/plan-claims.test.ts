@@ -6,7 +6,7 @@ import { observed } from './observed.js';
 import type { Sketch } from './observed.js';
 
 const workers = [{}, {}, {}, {}];
-const claimed = (name: string) => ({ target: { claim: { name } } });
+const claimed = (name: string) => ({ target: { persistentVolumeClaim: { claimName: name } } });
 
 /** Returns the PVC name and replica count of each planned server StatefulSet, by StatefulSet name. */
 function served(sketch: Partial<Sketch>, change: object = {}): Record<string, string> {

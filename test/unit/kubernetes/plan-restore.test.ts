@@ -7,8 +7,8 @@ import { observed } from './observed.js';
 import type { Sketch } from './observed.js';
 
 const s3 = { bucket: 'acme', prefix: 'kvorum' };
-const fromBucket = { target: { s3 }, credentials: { secretName: 'kv-backup' }, store: 'shop/kv' };
-const fromClaim = { target: { claim: { name: 'backups', folder: '/nightly' } } };
+const fromBucket = { source: { s3 }, credentials: { secretName: 'kv-backup' }, store: 'shop/kv' };
+const fromClaim = { source: { persistentVolumeClaim: { claimName: 'backups', subPath: '/nightly' } } };
 
 interface Template {
   spec: { volumes: object[]; containers: { volumeMounts: object[] }[] };
@@ -29,7 +29,7 @@ describe('the restore source of a KvorumCluster', () => {
     expect(parseWanted(claim?.wanted ?? '')?.target).toEqual({ claim: handedOut });
   });
 
-  it.each([undefined, {}, { target: {} }, { target: { s3: {} } }, 'text'])('is null for %j', (restore) => {
+  it.each([undefined, {}, { source: {} }, { source: { s3: {} } }, 'text'])('is null for %j', (restore) => {
     expect(clusterOf({ restore }).spec.restore).toBeNull();
   });
 
@@ -37,7 +37,7 @@ describe('the restore source of a KvorumCluster', () => {
     const before = { spec: { restore: fromBucket }, workers: [], replicas: null, noRing: true };
     const credentials = expect.objectContaining({ secret: { secretName: 'kv-backup', optional: true } });
     expect(templateOf(before).spec.volumes).toContainEqual(credentials);
-    const locked = { ...fromBucket, identity: { secretName: 'kv-backup-key' } };
+    const locked = { ...fromBucket, decryptionKey: { secretName: 'kv-backup-key' } };
     const mounted = templateOf({ ...before, spec: { restore: locked } }).spec;
     const key = { name: 'backup-identity', secret: { secretName: 'kv-backup-key', defaultMode: 0o440 } };
     expect(mounted.volumes).toContainEqual(key);

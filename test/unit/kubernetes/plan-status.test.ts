@@ -88,7 +88,7 @@ describe('BackupHealthy', () => {
     const late = { lastSuccessAtMs: 0, lastSuccessBytes: 0, recoveryWindow: null, message: 'It is late' };
     const observation = observed({
       workers: [ready, ready, ready, ready],
-      spec: { backup: { target: { claim: { name: 'backups' } } } },
+      spec: { backup: { target: { persistentVolumeClaim: { claimName: 'backups' } } } },
       backup: { state: 'late', ...late },
     });
     const { view, scale, rollout } = planCluster(observation);

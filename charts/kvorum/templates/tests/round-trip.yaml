@@ -1,4 +1,4 @@
-# `helm test`: writes a key of its own, reads it back, checks that a stale condition is refused, and deletes the key.
+# `helm test`: writes a test key, reads it back, checks that a stale conditional write is rejected, and deletes the key.
 apiVersion: v1
 kind: Pod
 metadata:
@@ -52,7 +52,7 @@ spec:
         readOnlyRootFilesystem: true
         capabilities:
           drop: [ALL]
-  # What an application takes: who it is, and whom to believe.
+  # A token and the CA certificate, as any application needs.
   volumes:
     - name: kvorum
       projected:

@@ -1,0 +1,304 @@
+/** Schemas of the KvorumCluster resource. */
+import { z } from 'zod';
+import { defaultLimits } from '../../../core/limits.js';
+import { readRights } from '../../../core/replication/primary/read-lease.js';
+import { auditLevels } from '../../../platform/access/audit-level.js';
+import { authModes } from '../../../platform/access/auth-mode.js';
+import { tlsModes } from '../../../platform/configuration/tls-settings.js';
+import { workersMax } from '../objects/object-names.js';
+import { clusterBackup, clusterRestore } from './cluster-backup.js';
+import { celRules, conditions, count, objectName } from './fields.js';
+
+export const partitionCounts = Array.from({ length: 13 }, (_, exponent) => 2 ** exponent);
+
+const intOrString = (pattern: RegExp) => z.union([z.int(), z.string().regex(pattern)]);
+const stringMap = z.record(z.string(), z.string()).meta({ maxProperties: 64 });
+const stringList = (pattern: RegExp) => z.array(z.string().max(253).regex(pattern)).max(32);
+const quantities = z
+  .record(z.string(), intOrString(/^[0-9]+(\.[0-9]+)?([eE][0-9]+|[numkMGTPE]|[KMGTPE]i)?$/))
+  .meta({ maxProperties: 16 });
+
+const storage = z
+  .object({
+    size: intOrString(/^[0-9]+(\.[0-9]+)?([kMGTPE]|[KMGTPE]i)?$/)
+      .default('10Gi')
+      .meta({
+        description: 'Size of each volume. Volumes expand if the StorageClass allows it, and never shrink.',
+        maxLength: 32,
+        ...celRules([
+          "quantity(string(self)).isGreaterThan(quantity('0'))",
+          'storage.size must be greater than 0',
+        ]),
+      }),
+    className: objectName.optional().describe('StorageClass of the volumes. Defaults to the default class.'),
+  })
+  .meta(
+    celRules([
+      "(has(self.className) ? self.className : '') == (has(oldSelf.className) ? oldSelf.className : '')",
+      'storage.className cannot be changed, because existing volumes cannot move to another class',
+    ]),
+  );
+
+const heartbeat = z.object({
+  intervalMs: z
+    .int32()
+    .min(50)
+    .max(60_000)
+    .default(defaultLimits.heartbeatIntervalMs)
+    .describe('Interval between the heartbeats of a worker, in milliseconds.'),
+  timeoutMs: z
+    .int32()
+    .min(100)
+    .max(600_000)
+    .default(defaultLimits.heartbeatTimeoutMs)
+    .describe('Time without a heartbeat after which a worker is probed, in milliseconds.'),
+});
+
+const rebalance = z.object({
+  maxConcurrentTransfers: z
+    .int32()
+    .min(1)
+    .max(1_000)
+    .optional()
+    .describe(
+      `Maximum number of concurrent snapshot transfers. Defaults to ${defaultLimits.maxConcurrentTransfers}.`,
+    ),
+  maxBytesPerSecond: z
+    .int()
+    .min(2 ** 16)
+    .max(2 ** 40)
+    .default(defaultLimits.maxTransferRate)
+    .describe('Maximum snapshot transfer rate per worker, in bytes per second.'),
+});
+
+const clients = z
+  .object({
+    auth: z
+      .enum(authModes)
+      .describe(
+        'Authentication mode. enforce (default): only requests that a KvorumAccess grants are allowed. ' +
+          'permissive: all requests are allowed, and metrics and the audit log report those that enforce ' +
+          'would reject. disabled: all requests are allowed.',
+      ),
+    audit: z
+      .enum(auditLevels)
+      .describe(
+        'Requests that workers write to the audit log, unless auth is disabled: none, denied (default), ' +
+          'writes (denied requests and writes) or all.',
+      ),
+    tls: z
+      .enum(tlsModes)
+      .describe(
+        'TLS mode of the client port. required (default): TLS only. optional: TLS and plaintext on the same ' +
+          'port; metrics and logs report plaintext clients. none: plaintext only.',
+      ),
+    issuerRef: z
+      .object({
+        name: objectName.min(1),
+        kind: objectName.optional().describe('Issuer (default) or ClusterIssuer.'),
+        group: objectName.optional().describe('API group of the issuer. Defaults to cert-manager.io.'),
+      })
+      .describe(
+        'The cert-manager issuer of the serving certificate. If unset, the operator creates a CA and issues ' +
+          'the certificate.',
+      ),
+    extraSANs: stringList(/^(\*\.)?[A-Za-z0-9_.:-]+$/).describe(
+      'DNS names and IP addresses to add to the serving certificate, in addition to those of the Service.',
+    ),
+    allowUnauthenticatedLoopback: z
+      .boolean()
+      .describe(
+        "If true (default), requests to a pod's loopback address, such as those of kubectl port-forward, " +
+          'need neither a token nor TLS. Set it to false if a service mesh forwards traffic to that address.',
+      ),
+  })
+  .partial();
+
+const pod = z
+  .object({
+    annotations: stringMap,
+    labels: stringMap,
+    nodeSelector: stringMap,
+    priorityClassName: objectName,
+    tolerations: z.array(z.looseObject({})).max(64),
+    affinity: z.looseObject({}),
+  })
+  .partial();
+
+const replicasOf = (spec: string) =>
+  `(has(${spec}.replicationFactor) ? ${spec}.replicationFactor : ${spec}.workers)`;
+
+const specRules = celRules(
+  [
+    '!has(self.replicationFactor) || self.workers >= self.replicationFactor',
+    'workers must be at least replicationFactor, because each replica of a partition needs its own worker',
+  ],
+  [
+    'self.partitions == oldSelf.partitions',
+    'partitions cannot be changed, because it determines which partition stores each key',
+  ],
+  [
+    `${replicasOf('self')} >= 3 || ${replicasOf('self')} >= ${replicasOf('oldSelf')}`,
+    'the replication factor (replicationFactor or, if it is unset, workers) cannot be lowered below 3, ' +
+      'because the loss of one worker could then lose data or block writes',
+  ],
+  [
+    'self.heartbeat.timeoutMs >= 2 * self.heartbeat.intervalMs',
+    'heartbeat.timeoutMs must be at least twice heartbeat.intervalMs, to tolerate one late heartbeat',
+  ],
+  [
+    'self.replacementDelaySeconds * 1000 > self.heartbeat.timeoutMs',
+    'replacementDelaySeconds must be longer than heartbeat.timeoutMs',
+  ],
+);
+
+export const clusterSpec = z
+  .object({
+    workers: z
+      .int32()
+      .min(1)
+      .max(workersMax)
+      .default(4)
+      .describe('Number of workers. When scaling down, workers are drained before they are removed.'),
+    replicationFactor: z
+      .literal([1, 3, 5, 7])
+      .optional()
+      .meta({
+        type: 'integer',
+        format: 'int32',
+        description:
+          'Number of replicas of each partition. Defaults to the number of workers, up to 3. It can be ' +
+          'raised at any time, but not lowered below 3.',
+      }),
+    partitions: z
+      .int32()
+      .min(1)
+      .max(Math.max(...partitionCounts))
+      .refine((partitions) => partitionCounts.includes(partitions), 'expected a power of two')
+      .default(256)
+      .meta({
+        description: 'Number of partitions. It must be a power of two, and cannot be changed.',
+        ...celRules([`self in [${partitionCounts.join(', ')}]`, 'partitions must be a power of two']),
+      }),
+    image: z
+      .string()
+      .min(1)
+      .max(500)
+      .optional()
+      .describe("Worker image. Defaults to the operator's image. Changing it starts a rolling upgrade."),
+    imagePullPolicy: z.enum(['Always', 'IfNotPresent', 'Never']).default('IfNotPresent'),
+    imagePullSecrets: z
+      .array(z.object({ name: objectName }))
+      .max(16)
+      .optional(),
+    storage: storage
+      .prefault({})
+      .describe('The persistent volume of each worker. Volumes are retained when the cluster is deleted.'),
+    resources: z
+      .object({ requests: quantities, limits: quantities })
+      .partial()
+      .optional()
+      .describe('Resource requests and limits of the worker containers.'),
+    heartbeat: heartbeat.prefault({}).describe('Failure detection.'),
+    replacementDelaySeconds: z
+      .int32()
+      .min(5)
+      .max(86_400)
+      .default(defaultLimits.replacementDelayMs / 1_000)
+      .describe('How long a worker can be unreachable before its replicas are rebuilt on other workers.'),
+    rebalance: rebalance.prefault({}).describe('Limits for rebuilding and moving replicas.'),
+    paused: z
+      .boolean()
+      .default(false)
+      .describe('If true, no objects are changed and no workers restarted. Failover and repair continue.'),
+    acceptDataLoss: z
+      .string()
+      .max(9)
+      .regex(/^([0-9a-f]{4}-[0-9a-f]{4})?$/)
+      .optional()
+      .describe(
+        'Confirms the loss of data that no remaining volume contains. Set it to the token shown in ' +
+          'status.message. A token applies only to that loss, so it is safe to leave it set.',
+      ),
+    allowedHosts: stringList(/^(\*|[A-Za-z0-9_.-]+)$/)
+      .optional()
+      .describe(
+        "Host names, in addition to localhost, that are accepted in requests to a pod's loopback address, " +
+          "such as those of a port-forward or some service meshes. '*' accepts any host.",
+      ),
+    allowedOrigins: stringList(/^(\*|[A-Za-z][A-Za-z0-9+.-]*:\/\/[^\s/?#,@]+)$/)
+      .optional()
+      .describe("Origins that may call the API from a browser, such as https://app.example. '*' allows any."),
+    clients: clients.optional().describe('Client authentication and TLS.'),
+    readMode: z
+      .enum(readRights)
+      .optional()
+      .describe(
+        'How a primary keeps reads linearizable. lease (default): it serves reads under a read lease. ' +
+          'quorum: it confirms each read with a quorum, which is slower but safe if virtual machines are paused.',
+      ),
+    backup: clusterBackup.optional(),
+    restore: clusterRestore.optional(),
+    pod: pod.optional().describe('Additional metadata and scheduling constraints for the worker pods.'),
+  })
+  .meta({ description: 'The desired state of the cluster.', ...specRules });
+
+export type ClusterSpecFields = z.infer<typeof clusterSpec>;
+
+export const clusterAccessStatus = z
+  .object({
+    mode: z.string().describe('The authentication mode of the policy.'),
+    version: count,
+    hash: z.string(),
+    enforcedBy: z.string().describe('Workers that enforce this version, out of all workers.'),
+    message: z.string(),
+    issuers: z.array(z.looseObject({})).describe('Trusted token issuers and their public keys.'),
+  })
+  .partial();
+
+export const clusterStatus = z
+  .object({
+    // The CRD generator adds one `revisionN` marker per schema revision.
+    schema: z
+      .object({ pruned: z.boolean().optional() })
+      .describe('Markers by which the operator detects that an older CRD has pruned this object.'),
+    observedGeneration: count,
+    phase: z.string(),
+    message: z.string().describe('The operation in progress, and what it is waiting for.'),
+    ready: z.string().describe('Ready workers, out of the desired number.'),
+    replicated: z.string().describe('Fully replicated partitions, out of all partitions.'),
+    replicas: z.int32().describe('Number of worker pods, for the scale subresource.'),
+    readyWorkers: z.int32(),
+    selector: z.string().describe('Label selector of the worker pods, for the scale subresource.'),
+    image: z.string(),
+    ringVersion: count,
+    partitions: z
+      .object({
+        total: count,
+        fullyReplicated: count,
+        underReplicated: count,
+        withoutQuorum: count,
+        moving: count,
+      })
+      .partial(),
+    access: clusterAccessStatus.describe('The access policy that was last sent to the workers.'),
+    conditions,
+  })
+  .partial()
+  .meta({
+    description: 'The observed state of the cluster.',
+    // Without a condition, health checks such as kstatus would consider a new object ready.
+    default: {
+      conditions: [
+        {
+          type: 'Ready',
+          status: 'Unknown',
+          reason: 'Pending',
+          message: 'Waiting for the operator',
+          lastTransitionTime: '1970-01-01T00:00:00Z',
+        },
+      ],
+    },
+  });
+
+export type ClusterStatusFields = z.infer<typeof clusterStatus>;

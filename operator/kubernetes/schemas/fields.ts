@@ -1,0 +1,40 @@
+/**
+ * Field schemas that several custom resources share.
+ *
+ * The CRDs and the Helm values schema are generated from the schemas in this directory. Keywords passed to
+ * `meta()`, such as CEL rules, are copied into the CRD and enforced only by the API server.
+ */
+import { z } from 'zod';
+
+/** Returns schema metadata with CEL validation rules, each given as `[rule, message]`. */
+export function celRules(...rules: [rule: string, message: string][]): Record<string, unknown> {
+  return { 'x-kubernetes-validations': rules.map(([rule, message]) => ({ rule, message })) };
+}
+
+export const objectName = z.string().max(253);
+export const count = z.int().min(0);
+
+export const clusterName = z.string().max(40).describe('Name of the KvorumCluster in the same namespace.');
+
+export const timestamp = z
+  .string()
+  .max(40)
+  .refine((text) => !Number.isNaN(Date.parse(text)), 'expected a time such as 2026-12-18T14:03:00Z')
+  .meta({ format: 'date-time' });
+
+export const decryptionKey = z.object({
+  secretName: objectName.describe('Name of a Secret that contains the age private key, under any key.'),
+});
+
+export const conditions = z
+  .array(
+    z.object({
+      type: z.string(),
+      status: z.string().meta({ enum: ['True', 'False', 'Unknown'] }),
+      reason: z.string(),
+      message: z.string(),
+      observedGeneration: count.optional(),
+      lastTransitionTime: z.string().meta({ format: 'date-time' }),
+    }),
+  )
+  .meta({ 'x-kubernetes-list-type': 'map', 'x-kubernetes-list-map-keys': ['type'] });

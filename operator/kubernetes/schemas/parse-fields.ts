@@ -1,0 +1,67 @@
+/**
+ * Parses the spec or status of a custom resource without throwing. The API server validates objects only
+ * against the installed CRD, which can be newer than this operator or edited by hand.
+ */
+import type { z } from 'zod';
+import { fieldsOf, isFields, limitDepth } from '../objects/untrusted-fields.js';
+import type { Fields } from '../objects/untrusted-fields.js';
+
+export interface ParsedFields<T> {
+  /** The valid fields. An invalid field is absent or has its default. */
+  fields: T;
+  /** One message per invalid field, starting with its path. */
+  problems: string[];
+  /** Returns whether the field at `path`, a field within it or one of its parents is invalid. */
+  isInvalid: (path: string) => boolean;
+}
+
+/** A merge patch of a status, in which null removes a field. */
+export type StatusUpdate<Status> = { [Name in keyof Status]: Status[Name] | null };
+
+const maxProblems = 10;
+const removed = Symbol('removed');
+
+/**
+ * Parses `value`, omitting the fields that are invalid.
+ *
+ * @param schema - Must have no required fields at its top level.
+ */
+export function parseFields<T>(schema: z.ZodType<T>, value: unknown): ParsedFields<T> {
+  let input = compact(limitDepth(fieldsOf(value))) as Fields;
+  let result = schema.safeParse(input);
+  const issues = new Map(result.error?.issues.map(({ path, message }) => [path.join('.'), message]));
+  // Removing a required field invalidates its parent, which the next iteration removes.
+  while (!result.success) {
+    for (const { path } of result.error.issues) remove(input, path);
+    input = compact(input) as Fields;
+    result = schema.safeParse(input);
+  }
+  const contains = (outer: string, inner: string) => `${inner}.`.startsWith(`${outer}.`);
+  return {
+    fields: result.data,
+    problems: [...issues].slice(0, maxProblems).map(([path, message]) => `${path}: ${message}`),
+    isInvalid: (field) => [...issues.keys()].some((path) => contains(field, path) || contains(path, field)),
+  };
+}
+
+/**
+ * Marks the field at `path` as removed, or its parent if the field is required and missing. Returns false if
+ * `parent` itself lacks the field.
+ */
+function remove(parent: Fields, [step, ...rest]: readonly PropertyKey[]): boolean {
+  const name = String(step);
+  const child = parent[name];
+  if (child === undefined) return false;
+  if (child === removed) return true;
+  const isRemovedWithin = rest.length > 0 && typeof child === 'object' && remove(child as Fields, rest);
+  if (!isRemovedWithin) parent[name] = removed;
+  return true;
+}
+
+/** Returns a copy without the removed values, and without null fields, which Kubernetes treats as unset. */
+function compact(value: unknown): unknown {
+  if (Array.isArray(value)) return value.filter((item) => item !== removed).map(compact);
+  if (!isFields(value)) return value;
+  const entries = Object.entries(value).filter(([, item]) => item !== removed && item !== null);
+  return Object.fromEntries(entries.map(([name, item]) => [name, compact(item)]));
+}

@@ -1,0 +1,112 @@
+/**
+ * The resource fields and values that were renamed after release 0.2.0.
+ *
+ * The CRDs define both names, so the API server prunes neither, and the operator reads both. The chart
+ * accepts both as Helm values. A renamed field must have no default in the CRD, because the API server would
+ * add it to existing objects and thereby override the previous name.
+ */
+import { fieldsOf, limitDepth } from '../objects/untrusted-fields.js';
+import type { Fields } from '../objects/untrusted-fields.js';
+
+interface Rename {
+  /** The path of the field, using current names. A parent must be listed before its children. */
+  path: string;
+  previous: string;
+  /** The previous spelling of enum values, by current value. */
+  values?: Record<string, string>;
+  /** Whether the previous name had a default. Existing objects then have it, so the CRD allows both names. */
+  hadDefault?: boolean;
+}
+
+const claim = (parent: string): Rename[] => [
+  { path: `${parent}.persistentVolumeClaim`, previous: 'claim' },
+  { path: `${parent}.persistentVolumeClaim.claimName`, previous: 'name' },
+  { path: `${parent}.persistentVolumeClaim.subPath`, previous: 'folder' },
+];
+
+const backupSelection = (parent: string): Rename[] => [
+  { path: `${parent}.sourceCluster`, previous: 'store' },
+  { path: `${parent}.backupID`, previous: 'backup' },
+  { path: `${parent}.targetTime`, previous: 'at' },
+];
+
+const operationStatus: Rename[] = [
+  { path: 'status.recoveryPoint', previous: 'instant' },
+  { path: 'status.completedAt', previous: 'endedAt' },
+];
+
+/** The renames of each resource, by its plural name. */
+export const renamedFields: Partial<Record<string, Rename[]>> = {
+  kvorumclusters: [
+    { path: 'spec.acceptDataLoss', previous: 'acceptLoss' },
+    { path: 'spec.readMode', previous: 'reads', values: { quorum: 'confirmed' } },
+    { path: 'spec.rebalance.maxConcurrentTransfers', previous: 'maxConcurrentCopies', hadDefault: true },
+    { path: 'spec.clients.auth', previous: 'auth', values: { disabled: 'open', permissive: 'observe' } },
+    { path: 'spec.clients.extraSANs', previous: 'names' },
+    { path: 'spec.clients.allowUnauthenticatedLoopback', previous: 'localDoor' },
+    ...claim('spec.backup.target'),
+    { path: 'spec.backup.logArchive', previous: 'log' },
+    { path: 'spec.backup.logArchive.interval', previous: 'every' },
+    { path: 'spec.backup.logArchive.retention', previous: 'keep' },
+    { path: 'spec.restore.source', previous: 'target' },
+    ...claim('spec.restore.source'),
+    { path: 'spec.restore.decryptionKey', previous: 'identity' },
+    ...backupSelection('spec.restore'),
+  ],
+  kvorumbackups: [
+    { path: 'spec.timeout', previous: 'deadline' },
+    { path: 'spec.retainUntil', previous: 'keepUntil' },
+    { path: 'status.phase', previous: 'phase', values: { Verifying: 'Checking', Completed: 'Good' } },
+    ...operationStatus,
+  ],
+  kvorumbackupschedules: [
+    { path: 'spec.timeout', previous: 'deadline' },
+    { path: 'spec.retention', previous: 'keep' },
+    { path: 'spec.testRestore.interval', previous: 'every' },
+    { path: 'spec.testRestore.decryptionKey', previous: 'identity' },
+    { path: 'status.lastScheduleTime', previous: 'lastTime' },
+    { path: 'status.nextScheduleTime', previous: 'nextTime' },
+    { path: 'status.lastSuccessfulTestTime', previous: 'testedTime' },
+    { path: 'status.lastTestTime', previous: 'testTriedTime' },
+  ],
+  kvorumrestores: [
+    ...backupSelection('spec'),
+    { path: 'spec.onConflict', previous: 'existing', values: { skip: 'keep', overwrite: 'replace' } },
+    ...operationStatus,
+    { path: 'status.expired', previous: 'ended' },
+    { path: 'status.ownerMissing', previous: 'ownerless' },
+    { path: 'status.skipped', previous: 'kept' },
+    { path: 'status.unchanged', previous: 'equal' },
+  ],
+};
+
+/**
+ * Returns the spec and status of an object with all previous names replaced. If both names of a field are
+ * set, the current one takes precedence.
+ */
+export function withCurrentNames(resource: string, object: unknown): { spec: Fields; status: Fields } {
+  const { spec, status } = fieldsOf(object);
+  const result = { spec: fieldsOf(limitDepth(spec)), status: fieldsOf(limitDepth(status)) };
+  for (const { path, previous, values = {} } of renamedFields[resource] ?? []) {
+    const names = path.split('.');
+    const name = names.pop() ?? '';
+    const parent = names.reduce<Fields>((fields, step) => fieldsOf(fields[step]), result);
+    const value = parent[name] ?? parent[previous];
+    Reflect.deleteProperty(parent, previous);
+    if (value !== undefined) parent[name] = Object.keys(values).find((key) => values[key] === value) ?? value;
+  }
+  return result;
+}
+
+/**
+ * Returns a status that has each renamed field under both names, so that progress survives a rollback of the
+ * operator or of the CRD.
+ */
+export function withPreviousNames(resource: string, status: object): object {
+  const result: Fields = { ...status };
+  for (const { path, previous } of renamedFields[resource] ?? []) {
+    const [part, name = ''] = path.split('.');
+    if (part === 'status' && name in result) result[previous] = result[name];
+  }
+  return result;
+}

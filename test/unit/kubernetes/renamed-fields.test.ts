@@ -1,0 +1,161 @@
+/** Tests that the custom resources of release 0.2.0 keep their meaning. */
+import { describe, expect, it } from '@jest/globals';
+import type { ApiObject } from '../../../operator/kubernetes/api/api-objects.js';
+import { parseBackup, parseSchedule } from '../../../operator/kubernetes/backups/backup-objects.js';
+import { readDefinitions } from '../../../operator/kubernetes/custom-resource-definition.js';
+import type { CustomResource } from '../../../operator/kubernetes/custom-resource-definition.js';
+import { parseKvorumCluster } from '../../../operator/kubernetes/objects/cluster-spec.js';
+import {
+  effectiveSpec,
+  emptyRecord,
+  updateRecord,
+} from '../../../operator/kubernetes/objects/spec-record.js';
+import { parseRestore, progressIn } from '../../../operator/kubernetes/restores/restore-objects.js';
+import { withCurrentNames, withPreviousNames } from '../../../operator/kubernetes/schemas/renamed-fields.js';
+import type { StoredObject } from '../../support/fake-api/fake-objects.js';
+import { pruned } from '../../support/fake-api/fake-pruning.js';
+
+const time = '2026-12-18T14:03:00.000Z';
+const times = ['01', '02', '03', '04'].map((day) => `2026-12-${day}T00:00:00Z`);
+const key = { secretName: 'key' };
+const claim = { claim: { name: 'backups', folder: 'nightly' } };
+const servedClaim = { claim: { ...claim.claim, host: expect.any(String), port: expect.any(Number) } };
+
+/** Objects that use every name of release 0.2.0, with values other than the defaults. */
+const cases: {
+  resource: CustomResource;
+  object: object;
+  parse: (object: ApiObject) => object;
+  parsed: object;
+}[] = [
+  {
+    resource: 'kvorumclusters',
+    object: {
+      spec: {
+        acceptLoss: '0a1b-2c3d',
+        reads: 'confirmed',
+        rebalance: { maxConcurrentCopies: 2 },
+        clients: { auth: 'observe', names: ['kv.example'], localDoor: false },
+        backup: { target: claim, log: { every: '30s', keep: '14d' } },
+        restore: { target: claim, identity: key, store: 'shop/kv', backup: 'b', at: time },
+      },
+    },
+    parse: (object) => {
+      const { spec, problems } = parseKvorumCluster(object, 'kvorum:1');
+      return { ...spec, problems, wanted: JSON.parse(spec.restore?.wanted ?? '{}') as object };
+    },
+    parsed: {
+      problems: [],
+      acceptLoss: '0a1b-2c3d',
+      reads: 'quorum',
+      maxConcurrentTransfers: 2,
+      auth: 'permissive',
+      certificateNames: ['kv.example'],
+      localDoor: false,
+      backup: { target: servedClaim, log: { everyMs: 30_000, keepMs: 14 * 86_400_000 } },
+      restore: { claimName: 'backups', identitySecret: 'key' },
+      wanted: { target: servedClaim, store: 'shop/kv', backup: 'b', at: Date.parse(time) },
+    },
+  },
+  {
+    resource: 'kvorumclusters',
+    object: { spec: { clients: { auth: 'open' } } },
+    parse: (object) => parseKvorumCluster(object, 'kvorum:1'),
+    parsed: { problems: [], spec: { auth: 'disabled' } },
+  },
+  {
+    resource: 'kvorumbackups',
+    object: {
+      spec: { deadline: '2h', keepUntil: time },
+      status: { phase: 'Good', instant: times[0], endedAt: times[1] },
+    },
+    parse: parseBackup,
+    parsed: {
+      deadlineMs: 7_200_000,
+      keepUntilMs: Date.parse(time),
+      status: { phase: 'Completed', recoveryPoint: times[0], completedAt: times[1] },
+    },
+  },
+  {
+    resource: 'kvorumbackupschedules',
+    object: {
+      spec: { deadline: '2h', keep: { daily: 7 }, testRestore: { every: '12h', identity: key } },
+      status: { lastTime: times[0], nextTime: times[1], testedTime: times[2], testTriedTime: times[3] },
+    },
+    parse: parseSchedule,
+    parsed: {
+      deadline: '2h',
+      keep: { daily: 7 },
+      testEveryMs: 43_200_000,
+      testIdentity: 'key',
+      status: {
+        lastScheduleTime: times[0],
+        nextScheduleTime: times[1],
+        lastSuccessfulTestTime: times[2],
+        lastTestTime: times[3],
+      },
+    },
+  },
+  {
+    resource: 'kvorumrestores',
+    object: {
+      spec: { prefix: '', store: 'shop/kv', backup: 'b', at: time, existing: 'replace' },
+      status: { instant: time, endedAt: time, equal: 1, kept: 2, ownerless: 3, ended: 4 },
+    },
+    parse: (object) => ({ ...parseRestore(object), progress: progressIn(parseRestore(object)) }),
+    parsed: {
+      problem: '',
+      store: 'shop/kv',
+      backup: 'b',
+      atMs: Date.parse(time),
+      existing: 'replace',
+      status: { completedAt: time, unchanged: 1, skipped: 2, ownerMissing: 3, expired: 4 },
+      progress: { instantMs: Date.parse(time) },
+    },
+  },
+];
+
+const definitions = readDefinitions();
+
+describe.each(cases)('$resource with the names of release 0.2.0', ({ resource, object, parse, parsed }) => {
+  const current = withCurrentNames(resource, object);
+
+  it('is not pruned by the current CRD, under either set of names', () => {
+    for (const version of [object, current])
+      expect(pruned(version as StoredObject, definitions[resource])).toEqual(version);
+  });
+
+  it('keeps its meaning', () => {
+    expect(parse(object)).toMatchObject(parsed);
+    expect(parse(current as ApiObject)).toEqual(parse(object));
+  });
+
+  it('gets its status written under both names', () => {
+    const { status: { phase: _phase, ...previous } = {} } = object as { status?: { phase?: string } };
+    expect(withPreviousNames(resource, current.status)).toEqual({ ...previous, ...current.status });
+  });
+});
+
+describe('the spec record', () => {
+  const objectOf = (spec: object, generation: number, schema: object) =>
+    ({ metadata: { uid: 'uid', generation }, spec, status: { schema } }) as ApiObject;
+  const spec = {
+    clients: { allowUnauthenticatedLoopback: false },
+    backup: { target: { persistentVolumeClaim: { claimName: 'backups' } } },
+  };
+  const record = updateRecord(emptyRecord, objectOf(spec, 1, { revision4: true }), 4);
+
+  it('retains the renamed fields that the CRD of 0.2.0 prunes', () => {
+    const object = objectOf({ clients: {}, backup: { target: {} } }, 2, {});
+    expect(effectiveSpec(updateRecord(record, object, 4), object)).toEqual(spec);
+  });
+
+  it('does not override a field that is set under its previous name', () => {
+    const object = objectOf({ clients: { localDoor: true }, backup: { target: claim } }, 2, {});
+    expect(updateRecord(record, object, 4).retained).toEqual({});
+  });
+});
+
+it('does not apply the valid part of an invalid retention policy', () => {
+  expect(parseSchedule({ spec: { retention: { daily: 1, yearly: '10' } } } as ApiObject).keep).toBeNull();
+});
