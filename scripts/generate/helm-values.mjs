@@ -118,12 +118,8 @@ const values = section(
 );
 
 /** Converts one subschema of a CRD for Helm, which neither applies defaults nor evaluates CEL rules. */
-function forHelm({
-  description: _description,
-  'x-kubernetes-validations': _rules,
-  format: _format,
-  ...node
-}) {
+function forHelm(node) {
+  for (const keyword of ['description', 'format', 'x-kubernetes-validations']) delete node[keyword];
   if (!node.properties) return node;
   const names = Object.keys(node.properties);
   const required = names.filter(

@@ -16,7 +16,8 @@ export function mapSchema(schema, convert) {
 
 /** Returns the JSON Schema of the input of `schema`, without the constraints that zod adds implicitly. */
 export function toJsonSchema(schema) {
-  const { $schema: _dialect, ...converted } = z.toJSONSchema(schema, { target: 'draft-7', io: 'input' });
+  const converted = { ...z.toJSONSchema(schema, { target: 'draft-7', io: 'input' }) };
+  delete converted.$schema;
   return mapSchema(converted, (node) => {
     if (node.minimum === Number.MIN_SAFE_INTEGER) delete node.minimum;
     if (node.maximum === Number.MAX_SAFE_INTEGER) delete node.maximum;

@@ -86,7 +86,7 @@ export function parseSchedule(object: ApiObject): KvorumBackupSchedule {
     timeout = defaultBackupTimeout,
     testRestore,
   } = fields;
-  const keep = { ...keepNothingMore, ...fields.retention } as Keep;
+  const keep = { ...keepNothingMore, ...fields.retention };
   // Applying only the valid part of a policy would delete backups that the rest retains.
   const hasPolicy = !isInvalid('retention') && Object.values(keep).some((count) => count > 0);
   return {

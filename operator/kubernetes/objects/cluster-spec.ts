@@ -105,6 +105,8 @@ function resolveSpec(parsed: ParsedFields<ClusterSpecFields>, defaultImage: stri
   };
 }
 
+const nonEmpty = (text?: string) => (text === '' ? undefined : text);
+
 /** The access policy is published even for an invalid spec, so an invalid field gets its strictest value. */
 function resolveClients({ fields: { clients = {} }, isInvalid }: ParsedFields<ClusterSpecFields>) {
   const { issuerRef: issuer, allowUnauthenticatedLoopback } = clients;
@@ -117,7 +119,11 @@ function resolveClients({ fields: { clients = {} }, isInvalid }: ParsedFields<Cl
     issuer:
       issuer === undefined
         ? null
-        : { name: issuer.name, kind: issuer.kind || 'Issuer', group: issuer.group || 'cert-manager.io' },
+        : {
+            name: issuer.name,
+            kind: nonEmpty(issuer.kind) ?? 'Issuer',
+            group: nonEmpty(issuer.group) ?? 'cert-manager.io',
+          },
     certificateNames: clients.extraSANs ?? [],
     localDoor: allowUnauthenticatedLoopback ?? !isInvalid('clients.allowUnauthenticatedLoopback'),
   };
