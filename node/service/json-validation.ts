@@ -58,7 +58,7 @@ export function operationUnion<const Variants extends readonly [Operation, ...Op
 ) {
   const message = `must be one of ${variants.map(({ shape }) => shape.op.value).join(', ')}`;
   return z.discriminatedUnion('op', variants, {
-    error: ({ code }) => (code === 'invalid_union' ? message : undefined),
+    error: ({ code }: { code: string }) => (code === 'invalid_union' ? message : undefined),
   });
 }
 

@@ -33,8 +33,8 @@ const text = z
 
 export const keyField = text
   .min(1, 'must not be empty')
-  .regex(new RegExp('^[^\\x00]*$'), 'must not contain a zero byte')
-  .meta({ maxLength: keyBytesMost });
+  .refine((input) => !input.includes('\0'), 'must not contain a zero byte')
+  .meta({ maxLength: keyBytesMost, pattern: '^[^\\x00]*$' });
 
 export const ttlField = z.number(ttlMessage).positive(ttlMessage).max(ttlSecondsMax, ttlMessage);
 

@@ -35,7 +35,7 @@ describe('a request with a former name', () => {
     ['POST', '/v1/txn', '{"do":[{"op":"append","key":"{t}q/","value":"x"}]}', job],
   ])('is applied: %s %s %s', async (method, target, body, row) => {
     expect((await api.fetch(target, { method, body })).ok).toBe(true);
-    expect(await storedRows()).toContainEqual(expect.objectContaining(row as Record<string, unknown>));
+    expect(await storedRows()).toContainEqual(expect.objectContaining(row));
   });
 
   it('reads with atLeast and expires', async () => {
