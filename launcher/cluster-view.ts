@@ -1,4 +1,5 @@
 /** Fetches the cluster status from the controller's public HTTP API. */
+import type { RestoreFailure } from '../core/backup/restore-message.js';
 
 export interface WorkerView {
   id: string;
@@ -21,6 +22,7 @@ export interface ClusterView {
   workers: WorkerView[];
   /** The kinds of configuration that at least one worker rejects. */
   rejected?: string[];
+  restoreFailure?: RestoreFailure;
 }
 
 const timeoutMs = 1_000;
@@ -44,6 +46,7 @@ function viewOf(status: unknown): ClusterView | null {
     partitions,
     workers,
     rejectedConfiguration = [],
+    restoreFailure,
   } = status as Record<string, unknown>;
   if (typeof partitions !== 'object' || partitions === null || !Array.isArray(workers)) return null;
   const { total, withoutQuorum, fullyReplicated, lowReplicationFactor } = partitions as Record<
@@ -59,5 +62,6 @@ function viewOf(status: unknown): ClusterView | null {
     keepsFewCopies: exists && lowReplicationFactor !== 0,
     workers: workers as WorkerView[],
     rejected: (rejectedConfiguration as { kind: string }[]).map(({ kind }) => kind),
+    restoreFailure: restoreFailure as RestoreFailure | undefined,
   };
 }

@@ -6,7 +6,6 @@
 import { mkdirSync } from 'node:fs';
 import path from 'node:path';
 import { preflightRestore } from '../backup/index.js';
-import { failureIn, permanentFailureIn } from '../core/backup/restore-message.js';
 import { parseTarget } from '../core/backup/target-spec.js';
 import { formatWanted } from '../core/backup/wanted-restore.js';
 import { passIdentityOn } from '../platform/configuration/backup-identity-setting.js';
@@ -101,19 +100,16 @@ function progress(): Display {
     show: (_processes, view) => {
       if (view === null || isEnding) return;
       if (view.isUsable) return void end(0, doneText());
-      const { waitingFor } = view;
+      const { waitingFor, restoreFailure: failure } = view;
       if (waitingFor === null) return;
-      const permanent = permanentFailureIn(waitingFor);
-      if (permanent !== null) return void end(failureExitCode, `Nothing was restored: ${permanent}`);
       // Each retry clears the failure and repeats earlier states, so only a new state counts as progress.
       const isNew = !told.has(waitingFor);
       if (isNew) process.stdout.write(`waiting for ${waitingFor}\n`);
       told.add(waitingFor);
-      const failure = failureIn(waitingFor);
-      if (failure !== null) failingSince = Math.min(failingSince, performance.now());
+      if (failure !== undefined) failingSince = Math.min(failingSince, performance.now());
       else if (isNew) failingSince = Infinity;
-      if (failure !== null && performance.now() - failingSince >= patienceMs)
-        void end(failureExitCode, `Nothing was restored: ${failure}`);
+      if (failure !== undefined && (failure.permanent || performance.now() - failingSince >= patienceMs))
+        void end(failureExitCode, `Nothing was restored: ${failure.message}`);
     },
   };
 }

@@ -59,20 +59,14 @@ export function isSameOrder(one: Omit<RestoreOrder, 'folder'>, other: Omit<Resto
   return one.epoch === other.epoch && one.partitions.join() === other.partitions.join();
 }
 
-const saying = ' says: ';
-
-/** Returns the controller's `awaited` status text for a worker that cannot read the backup. */
-export function failureText(worker: string, failed: string): string {
-  return `the backup to be restored. ${worker}${saying}${failed}`;
+/** An error that prevents a worker from reading the backup. */
+export interface RestoreFailure {
+  message: string;
+  /** Whether the worker has stopped retrying. */
+  permanent: boolean;
 }
 
-/** Extracts the worker's error from a {@link failureText}. Returns null for any other text. */
-export function failureIn(awaited: string): string | null {
-  const at = awaited.indexOf(saying);
-  return at < 0 ? null : awaited.slice(at + saying.length);
-}
-
-/** Marks a failure as permanent. It is part of the text, since released messages cannot gain fields. */
+/** Marks a failure as permanent. Part of the wire format, since released messages cannot gain fields. */
 const permanentPrefix = 'Restore failed: ';
 
 /** Returns the value of `failed` for an error that the worker does not retry. */
@@ -84,8 +78,8 @@ export function isPermanentFailure(failed: string): boolean {
   return failed.startsWith(permanentPrefix);
 }
 
-/** Returns the reason if the controller's `awaited` text reports a permanent failure, and null otherwise. */
-export function permanentFailureIn(awaited: string): string | null {
-  const failed = failureIn(awaited) ?? '';
-  return isPermanentFailure(failed) ? failed.slice(permanentPrefix.length) : null;
+/** Parses the `failed` field of a worker's report. */
+export function parseRestoreFailure(failed: string): RestoreFailure {
+  const permanent = isPermanentFailure(failed);
+  return { message: permanent ? failed.slice(permanentPrefix.length) : failed, permanent };
 }

@@ -158,6 +158,7 @@ export class ControllerMachine {
       workers,
       halted,
       awaited: this.awaited,
+      restoreFailure: document.absent ? origin.restoreFailure : undefined,
       loss,
       batches,
     };

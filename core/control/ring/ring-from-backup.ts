@@ -13,7 +13,12 @@
  * resume the restore.
  */
 import { parseInstant } from '../../backup/restorable.js';
-import { failureText, isPermanentFailure, isSameOrder } from '../../backup/restore-message.js';
+import {
+  isPermanentFailure,
+  isSameOrder,
+  parseRestoreFailure,
+  type RestoreFailure,
+} from '../../backup/restore-message.js';
 import type { FoundBackup, RestoreOrder, RestoreReport } from '../../backup/restore-message.js';
 import { clockValue, epochsPerSecond } from '../../ring/epoch-values.js';
 import type { RingRecord, WorkerId } from '../../ring/ring-record.js';
@@ -25,7 +30,8 @@ import { commonFormat } from './format-gate.js';
 import { firstRing } from './first-ring.js';
 import type { ClusterShape } from './first-ring.js';
 
-export type RestoreStep = { type: 'wait'; awaited: string } | { type: 'create'; record: RingRecord };
+export type RestoreStep =
+  { type: 'wait'; awaited: string; failure?: RestoreFailure } | { type: 'create'; record: RingRecord };
 
 interface Plan {
   backup: FoundBackup;
@@ -77,7 +83,10 @@ export class RingFromBackup {
     const failures = expected.map((facts) => ({ id: facts.id, text: this.answerOf(facts)?.failed ?? '' }));
     const failure =
       failures.find(({ text }) => isPermanentFailure(text)) ?? failures.find(({ text }) => text !== '');
-    if (failure !== undefined) return wait(failureText(failure.id, failure.text));
+    if (failure !== undefined) {
+      const awaited = `the backup to be restored; ${failure.id} reports: ${failure.text}`;
+      return { type: 'wait', awaited, failure: parseRestoreFailure(failure.text) };
+    }
     if (answers.length < expected.length || answers.some(({ found }) => found === null))
       return wait('the workers to find the backup that is to be restored');
     const plan = this.planFor(expected, answers, wall);

@@ -2,6 +2,7 @@
  * Produces a ring when the ring store has none or only an outdated copy: by bootstrapping a new cluster,
  * restoring from a backup, or recovering the ring from the workers.
  */
+import type { RestoreFailure } from '../../backup/restore-message.js';
 import type { WorkerReportOf } from '../../protocol/control-message.js';
 import type { Limits } from '../../limits.js';
 import type { RingRecord, WorkerId } from '../../ring/ring-record.js';
@@ -34,6 +35,8 @@ export class RingOrigin {
   private readonly bootstrap: FirstRing;
   private recovery: RingRecovery;
   readonly fromBackup: RingFromBackup | null;
+  /** The error that blocked the restore in the latest step, if any. */
+  restoreFailure: RestoreFailure | undefined;
   private losses = 0;
 
   constructor(
@@ -75,10 +78,13 @@ export class RingOrigin {
   /** Advances towards a ring, and returns a description of what it is waiting for. */
   step(now: number, wall: number): string {
     const { document, workers, fromBackup } = this;
+    this.restoreFailure = undefined;
     if (!document.quiet) return 'the ring store';
     if (fromBackup !== null && document.outdated === null && !workers.all().some(hasData)) {
       const found = fromBackup.step(now, wall);
-      return found.type === 'wait' ? found.awaited : this.write(found.record, noneAdopted, now);
+      if (found.type === 'create') return this.write(found.record, noneAdopted, now);
+      this.restoreFailure = found.failure;
+      return found.awaited;
     }
     if (document.outdated === null) {
       const first = this.bootstrap.step(workers, document.seen, now);

@@ -2,6 +2,7 @@
  * Builds the human-readable cluster status: the state of each worker, partition counts, and a message that
  * describes what the controller is doing or waiting for.
  */
+import type { RestoreFailure } from '../../backup/restore-message.js';
 import { httpUrl } from '../../address.js';
 import { safeReplicationFactor } from '../../ring/replication-factor.js';
 import type { ConfigurationKind } from '../../protocol/configuration-kind.js';
@@ -81,6 +82,8 @@ export interface ClusterStatus {
   minRollbackVersion: string | null;
   /** The configuration that running workers reject. Omitted if there is none. */
   rejectedConfiguration?: { worker: WorkerId; kind: ConfigurationKind }[];
+  /** The error that prevents restoring the cluster from a backup. Omitted if there is none. */
+  restoreFailure?: RestoreFailure;
 }
 
 function rejectionsOf(workers: WorkerDirectory): Pick<ClusterStatus, 'rejectedConfiguration'> {
@@ -319,5 +322,6 @@ function statusWithoutRing(controllerView: ControllerView): ClusterStatus {
     unconfirmedDataLoss,
     minRollbackVersion: record === null ? null : minRollbackVersion(record),
     ...rejectionsOf(workers),
+    restoreFailure: controllerView.restoreFailure,
   };
 }

@@ -2,6 +2,7 @@
  * The controller's state at one moment, as input for the status endpoint, metrics and the status page. It
  * references live controller objects, so it must be read immediately and never modified.
  */
+import type { RestoreFailure } from '../../backup/restore-message.js';
 import type { RingRecord } from '../../ring/ring-record.js';
 import type { AcceptableLoss } from '../planning/acceptable-loss.js';
 import type { PlanView } from '../planning/plan-view.js';
@@ -28,6 +29,8 @@ export interface ControllerView {
   halted: string;
   /** Describes what the controller is waiting for before it has a ring. */
   awaited: string;
+  /** The error that prevents restoring the cluster from a backup, if any. */
+  restoreFailure?: RestoreFailure;
   /** The data loss that an administrator can confirm to recover the ring, or null if there is none. */
   loss: AcceptableLoss | null;
   batches: readonly Reconfiguration[];

@@ -2,7 +2,6 @@
  * Derives the human-readable phase, message and conditions of a KvorumCluster. The phase reflects the most
  * urgent state, and each condition has its own message.
  */
-import { permanentFailureIn } from '../../../core/backup/restore-message.js';
 import { noPartitions } from '../../../core/control/status/cluster-status.js';
 import type { PartitionCounts } from '../../../core/control/status/cluster-status.js';
 import type { RingRecord } from '../../../core/ring/ring-record.js';
@@ -177,8 +176,8 @@ function going(phase: string, reason: string, awaited: string | null): PhaseText
 
 /** Describes a permanent failure of `spec.restore`, if there is one. */
 function restoreFailure({ controller }: Observation): { reason: string; message: string } | null {
-  const message = controller?.ring === null ? permanentFailureIn(controller.status.waitingFor ?? '') : null;
-  return message === null ? null : { reason: 'RestoreFailed', message };
+  const failure = controller?.ring === null ? controller.status.restoreFailure : undefined;
+  return failure?.permanent === true ? { reason: 'RestoreFailed', message: failure.message } : null;
 }
 
 function creating(facts: StatusFacts): PhaseText {

@@ -38,6 +38,7 @@ export interface OperatorProcess {
 }
 
 export class ModelCluster implements WorkerDependencies {
+  readonly restoreError = '';
   readonly time = new EventQueue();
   readonly api = new FakeApiServer(() => startOfTime + this.time.now());
   readonly workloads: FakeWorkloads;

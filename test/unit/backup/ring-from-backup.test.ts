@@ -152,7 +152,11 @@ describe('restoring a cluster from a backup', () => {
     const beginning = new Beginning();
     beginning.step();
     beginning.answer((id) => (id === 'b' ? { failed: 'There is no folder /backups.' } : {}));
-    expect(waited(beginning.step())).toMatch(/b says: There is no folder/);
+    const step = beginning.step();
+    expect(waited(step)).toMatch(/b reports: There is no folder/);
+    expect(step).toMatchObject({
+      failure: { message: expect.stringMatching(/^There is no folder/), permanent: false },
+    });
     beginning.answer(() => ({}));
     expect(waited(beginning.step(undefined, wall - 3_600_000))).toMatch(/a clock that is right/);
   });

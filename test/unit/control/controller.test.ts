@@ -1,5 +1,6 @@
 /** Tests the controller against a cluster of fake workers: bootstrap, failures and topology changes. */
 import { describe, expect, it } from '@jest/globals';
+import { permanentFailure } from '../../../core/backup/restore-message.js';
 import { noPartitions } from '../../../core/control/status/cluster-status.js';
 import { expectFull, expectIntact, holders, primaries, settledCluster } from './expectations.js';
 import { FakeCluster } from './fake-cluster.js';
@@ -24,6 +25,18 @@ describe('the initial ring', () => {
     expect(cluster.controllers.get('c1')?.status().waitingFor).toContain('3 of 5 workers');
     cluster.worker('w2').start();
     expectFull(cluster);
+  });
+
+  it.each([
+    ['timeout', { message: 'timeout', permanent: false }],
+    [permanentFailure('p003 is missing'), { message: 'p003 is missing', permanent: true }],
+  ])('is not created from a backup that workers cannot read: %s', (error, expected) => {
+    const cluster = new FakeCluster();
+    cluster.restoreError = error;
+    const controller = cluster.startController();
+    cluster.run(5_000);
+    expect(cluster.document).toBeNull();
+    expect(controller.status().restoreFailure).toEqual(expected);
   });
 
   it('stays unchanged in an idle cluster', () => {

@@ -20,6 +20,7 @@ export type WorkerDependencies = Pick<
   FakeCluster,
   | 'after'
   | 'encoded'
+  | 'restoreError'
   | 'freshId'
   | 'fromWorker'
   | 'joined'
@@ -53,6 +54,8 @@ export class FakeCluster {
   swaps = 0;
   /** The data loss confirmation code that an administrator has given to the controllers. */
   acceptedLoss = '';
+  /** If set, controllers restore a backup, and workers fail to read it with this error. */
+  restoreError = '';
   swapFate: (count: number) => SwapFate = () => 'normal';
   /** Delay between executing a compare-and-swap and responding, in milliseconds. */
   swapAnswerMs = 5;
@@ -180,6 +183,7 @@ export class FakeCluster {
       partitionCount: this.partitionCount,
       replicationFactor: this.replicationFactor,
       acceptedLoss: () => this.acceptedLoss,
+      restore: this.restoreError === '' ? '' : '{}',
       clock: { now: () => this.now, wall: () => (this.options.clockSetAt ?? 0) + this.now },
       ringStore: this.ringStore(() => this.controllers.get(name) === controller),
       links: this.links(name),

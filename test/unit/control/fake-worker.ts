@@ -143,12 +143,15 @@ export class FakeWorker {
         return this.start({ wiped: true });
       case 'remove':
         return this.store.isTarget(request) ? this.remove(request) : undefined;
+      case 'restore': {
+        const state = { failed: this.cluster.restoreError, found: null, made: null };
+        return this.tell(controller, { type: 'restore', requestId: request.requestId, ...state });
+      }
       // Not modeled: quarantined files, the access policy and backups.
       case 'deletePutAside':
       case 'access':
       case 'mark':
       case 'longHold':
-      case 'restore':
       case 'backup':
       case 'log':
       case 'keyRestore':

@@ -39,8 +39,8 @@ export interface Sketch {
   settling?: number;
   settled?: boolean;
   noRing?: boolean;
+  restoreFailure?: ClusterStatus['restoreFailure'];
   rejectedConfiguration?: ClusterStatus['rejectedConfiguration'];
-  awaited?: string;
   zones?: Record<string, string>;
   claims?: VolumeClaim[];
   claimServers?: StatefulSet[];
@@ -82,8 +82,9 @@ export function observed(sketch: Sketch): Observation {
         replicationFactor: 3,
         phase: 'ready',
         message: '',
+        restoreFailure: sketch.restoreFailure,
         rejectedConfiguration: sketch.rejectedConfiguration,
-        waitingFor: sketch.awaited ?? 'something',
+        waitingFor: 'something',
         workers: workers.map((worker, ordinal) => statusOf(worker, ordinal)),
         partitions: noRing
           ? noPartitions

@@ -3,7 +3,7 @@
  * on.
  */
 import { describe, expect, it } from '@jest/globals';
-import { failureText, permanentFailure } from '../../../core/backup/restore-message.js';
+import { parseRestoreFailure, permanentFailure } from '../../../core/backup/restore-message.js';
 import { planCluster } from '../../../operator/kubernetes/plans/plan-cluster.js';
 import { planStatus } from '../../../operator/kubernetes/plans/plan-status.js';
 import { observed } from './observed.js';
@@ -58,8 +58,8 @@ describe('the status', () => {
 
 describe('a restore', () => {
   it('is reported as failed and degraded after a permanent error', () => {
-    const awaited = failureText('kv-worker-0', permanentFailure('p003 is missing.'));
-    expect(told({ noRing: true, awaited })).toMatchObject({
+    const restoreFailure = parseRestoreFailure(permanentFailure('p003 is missing.'));
+    expect(told({ noRing: true, restoreFailure })).toMatchObject({
       phase: 'RestoreFailed',
       message: 'p003 is missing.',
       bad: 'True',
@@ -68,8 +68,8 @@ describe('a restore', () => {
   });
 
   it('keeps waiting after a transient error', () => {
-    const awaited = failureText('kv-worker-0', 'connection refused');
-    expect(told({ noRing: true, awaited })).toMatchObject({ phase: 'Creating', bad: 'False' });
+    const restoreFailure = parseRestoreFailure('connection refused');
+    expect(told({ noRing: true, restoreFailure })).toMatchObject({ phase: 'Creating', bad: 'False' });
   });
 });
 
