@@ -197,7 +197,7 @@ export class ClusterReconciler {
     const { cluster } = observation;
     if (!(await clusterKey.read(cluster))) return false;
     // Without a valid `issuerRef`, the operator would replace cert-manager's certificate with its own.
-    const isTrusted = sourced.isComplete && !cluster.problems.some((text) => text.startsWith('clients'));
+    const isTrusted = sourced.isComplete && !cluster.hasInvalidClients;
     if (isTrusted && !(await certificate.keep(cluster))) return false;
     if (!this.isStillActive()) return true;
     this.seen = cluster;

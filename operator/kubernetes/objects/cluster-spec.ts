@@ -38,6 +38,8 @@ export interface KvorumCluster {
   deleted: boolean;
   spec: ClusterSpec;
   problems: string[];
+  /** Whether any field of `spec.clients` is invalid. */
+  hasInvalidClients: boolean;
   status: ClusterStatusFields;
 }
 
@@ -63,6 +65,7 @@ export function parseKvorumCluster(
     deleted: object.metadata?.deletionTimestamp !== undefined,
     spec,
     problems: [...parsed.problems, ...problemsOf(spec)],
+    hasInvalidClients: parsed.isInvalid('clients'),
     status: parseFields(clusterStatus, status).fields,
   };
 }
