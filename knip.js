@@ -7,7 +7,7 @@ export default {
         'node/{take-back,backup/child,backup/claim-program}.ts',
         'node/storage/{log/log-reader,log/log-writer,table/table-writer}.ts',
         'launcher/{restore,test-restore}.ts',
-        'bench/{rates,profile/recorder,scan/reader}.ts',
+        'bench/programs/*.ts',
         'examples/*.ts',
         'scripts/*.mjs',
         'scripts/release/bundle-cli.mjs',

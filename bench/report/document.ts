@@ -12,7 +12,7 @@ export interface Section {
   name: string;
   text: string;
   /** SVG source, or null if the section has no chart. */
-  picture: string | null;
+  svg: string | null;
 }
 
 /**
@@ -23,16 +23,16 @@ export function withSection(document: string, name: string, text: string): strin
   const from = document.indexOf(begin);
   const to = document.indexOf(end);
   if (from < 0 && to < 0) return withSection(`${document}${begin}\n${end}\n`, name, text);
-  if (from < 0 || to < from) throw new Error(`the document needs ${begin} and then ${end}`);
+  if (from < 0 || to < from) throw new Error(`invalid markers: expected ${begin} followed by ${end}`);
   return `${document.slice(0, from + begin.length)}\n\n${text.trim()}\n\n${document.slice(to)}`;
 }
 
 /** Writes a section to `file`. The chart is saved in a sibling directory named after the document. */
-export function writeSection(file: string, { name, text, picture }: Section): void {
-  const { dir, name: folder } = path.parse(file);
-  const shown = picture === null ? text : `${text}\n\n![${name}](${folder}/${name}.svg)`;
-  const updated = withSection(existsSync(file) ? readFileSync(file, 'utf8') : '', name, shown);
-  mkdirSync(path.join(dir, picture === null ? '' : folder), { recursive: true });
-  if (picture !== null) writeFileSync(path.join(dir, folder, `${name}.svg`), picture);
+export function writeSection(file: string, { name, text, svg }: Section): void {
+  const { dir, name: directory } = path.parse(file);
+  const body = svg === null ? text : `${text}\n\n![${name}](${directory}/${name}.svg)`;
+  const updated = withSection(existsSync(file) ? readFileSync(file, 'utf8') : '', name, body);
+  mkdirSync(path.join(dir, svg === null ? '' : directory), { recursive: true });
+  if (svg !== null) writeFileSync(path.join(dir, directory, `${name}.svg`), svg);
   writeFileSync(file, updated);
 }

@@ -1,4 +1,7 @@
 /** Dependency-free SVG renderer for a grid of charts. The image adapts to light and dark color schemes. */
+import type { Point } from '../harness/statistics.js';
+import type { Row } from './table.js';
+
 export interface BarSeries {
   name: string;
   /** One value per group. Null leaves a gap. */
@@ -14,7 +17,7 @@ export interface BarChart {
 
 export interface LineSeries {
   name: string;
-  points: readonly { x: number; y: number }[];
+  points: readonly Point[];
 }
 
 export interface LineChart {
@@ -28,30 +31,53 @@ export interface LineChart {
 export type Chart = BarChart | LineChart;
 
 /** Series palette. A series name has the same color in every chart of an image. */
-const colours = ['#2f6fde', '#7fb0f5', '#e07b39', '#f0b98d', '#4f9d69', '#a06cc8'];
+const colors = [
+  '#2f6fde',
+  '#7fb0f5',
+  '#e07b39',
+  '#f0b98d',
+  '#4f9d69',
+  '#a06cc8',
+  '#c94f5d',
+  '#8c8c8c',
+  '#c9b03a',
+  '#3fb8c4',
+];
 const chartWidth = 430;
 const chartHeight = 250;
 const plot = { left: 58, top: 34, right: 12, bottom: 40 };
 const plotWidth = chartWidth - plot.left - plot.right;
 const plotHeight = chartHeight - plot.top - plot.bottom;
 const legendHeight = 26;
+const columns = 2;
 
-export function svgPicture(charts: readonly Chart[], columns: number): string {
+/** Returns a chart with one line for each of the columns `ys` of `rows`, plotted against the column `x`. */
+export function lineChart(
+  title: string,
+  rows: readonly Row[],
+  { x, ys, xScale = 'linear' }: { x: string; ys: string[]; xScale?: LineChart['xScale'] },
+): LineChart {
+  const points = (y: string) => rows.map((row) => ({ x: Number(row[x]), y: Number(row[y]) }));
+  return { kind: 'lines', title, xTitle: x, xScale, series: ys.map((y) => ({ name: y, points: points(y) })) };
+}
+
+/** Renders the charts as one SVG image with a shared legend. */
+export function renderCharts(charts: readonly Chart[]): string {
   const names = [...new Set(charts.flatMap(({ series }) => series.map(({ name }) => name)))];
-  const colourOf = new Map(names.map((name, index) => [name, colours[index % colours.length] ?? '']));
+  const colorByName = new Map(names.map((name, index) => [name, colors[index % colors.length] ?? '']));
   const rows = Math.ceil(charts.length / columns);
   const legendRows = Math.ceil(names.length / (columns * 2));
   const width = columns * chartWidth;
   const height = rows * chartHeight + legendRows * legendHeight + 8;
   const drawn = charts.map((chart, index) => {
     const [x, y] = [(index % columns) * chartWidth, Math.floor(index / columns) * chartHeight];
-    return `<g transform="translate(${x} ${y})">${drawChart(chart, colourOf)}</g>`;
+    return `<g transform="translate(${x} ${y})">${drawChart(chart, colorByName)}</g>`;
   });
   const legend = names.map((name, index) => {
     const x = plot.left + (index % (columns * 2)) * (chartWidth / 2);
     const y = rows * chartHeight + Math.floor(index / (columns * 2)) * legendHeight;
-    const mark = `<rect x="${x}" y="${y}" width="12" height="12" fill="${colourOf.get(name) ?? ''}"/>`;
-    return `${mark}<text x="${x + 18}" y="${y + 11}">${escape(name)}</text>`;
+    const swatch = `<rect x="${x}" y="${y}" width="12" height="12" fill="${colorByName.get(name) ?? ''}"/>`;
+    return `${swatch}<text x="${x + 18}" y="${y + 11}">${escape(name)}</text>`;
   });
   return [
     `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 ${width} ${height}" width="${width}" height="${height}">`,
@@ -69,12 +95,12 @@ const style = [
   '@media(prefers-color-scheme:dark){text{fill:#d7dde3}.grid{stroke:#3d444d}}',
 ].join('');
 
-function drawChart(chart: Chart, colourOf: ReadonlyMap<string, string>): string {
+function drawChart(chart: Chart, colorByName: ReadonlyMap<string, string>): string {
   const values = chart.kind === 'bars' ? barValues(chart) : lineValues(chart);
-  const top = niceTop(Math.max(0, ...values));
+  const top = axisMax(Math.max(0, ...values));
   const y = (value: number) => plot.top + plotHeight * (1 - value / top);
   const title = `<text class="title" x="${plot.left}" y="20">${escape(chart.title)}</text>`;
-  const body = chart.kind === 'bars' ? drawBars(chart, colourOf, y) : drawLines(chart, colourOf, y);
+  const body = chart.kind === 'bars' ? drawBars(chart, colorByName, y) : drawLines(chart, colorByName, y);
   return title + drawGrid(top, y) + body;
 }
 
@@ -87,29 +113,29 @@ function lineValues({ series }: LineChart): number[] {
 }
 
 function drawGrid(top: number, y: (value: number) => number): string {
-  const lines = [0, 0.25, 0.5, 0.75, 1].map((share) => {
-    const at = y(top * share).toFixed(1);
+  const lines = [0, 0.25, 0.5, 0.75, 1].map((fraction) => {
+    const at = y(top * fraction).toFixed(1);
     const line = `<line class="grid" x1="${plot.left}" y1="${at}" x2="${chartWidth - plot.right}" y2="${at}"/>`;
-    return `${line}<text class="end" x="${plot.left - 6}" y="${Number(at) + 4}">${short(top * share)}</text>`;
+    return `${line}<text class="end" x="${plot.left - 6}" y="${Number(at) + 4}">${abbreviate(top * fraction)}</text>`;
   });
   return lines.join('');
 }
 
 function drawBars(
   chart: BarChart,
-  colourOf: ReadonlyMap<string, string>,
+  colorByName: ReadonlyMap<string, string>,
   y: (value: number) => number,
 ): string {
   const groupWidth = plotWidth / Math.max(1, chart.groups.length);
   const barWidth = (groupWidth * 0.8) / Math.max(1, chart.series.length);
-  const bars = chart.series.flatMap(({ name, values }, place) =>
+  const bars = chart.series.flatMap(({ name, values }, position) =>
     values.map((value, group) => {
       if (value === null) return '';
-      const x = plot.left + group * groupWidth + groupWidth * 0.1 + place * barWidth;
+      const x = plot.left + group * groupWidth + groupWidth * 0.1 + position * barWidth;
       const [at, bottom] = [y(value), y(0)];
       const box = `x="${x.toFixed(1)}" y="${at.toFixed(1)}" width="${(barWidth * 0.92).toFixed(1)}"`;
-      const label = `<title>${escape(name)}: ${short(value)}</title>`;
-      return `<rect ${box} height="${(bottom - at).toFixed(1)}" fill="${colourOf.get(name) ?? ''}">${label}</rect>`;
+      const label = `<title>${escape(name)}: ${abbreviate(value)}</title>`;
+      return `<rect ${box} height="${(bottom - at).toFixed(1)}" fill="${colorByName.get(name) ?? ''}">${label}</rect>`;
     }),
   );
   const labels = chart.groups.map((group, index) => {
@@ -121,35 +147,35 @@ function drawBars(
 
 function drawLines(
   chart: LineChart,
-  colourOf: ReadonlyMap<string, string>,
+  colorByName: ReadonlyMap<string, string>,
   y: (value: number) => number,
 ): string {
   const position = (value: number) => (chart.xScale === 'log' ? Math.log10(Math.max(1, value)) : value);
   const all = chart.series.flatMap(({ points }) => points.map((point) => point.x));
-  const [least, most] = [Math.min(...all), Math.max(...all)];
-  const range = position(most) - position(least) || 1;
-  const x = (value: number) => plot.left + (plotWidth * (position(value) - position(least))) / range;
+  const [min, max] = [Math.min(...all), Math.max(...all)];
+  const range = position(max) - position(min) || 1;
+  const x = (value: number) => plot.left + (plotWidth * (position(value) - position(min))) / range;
   const curves = chart.series.map(({ name, points }) => {
-    const colour = colourOf.get(name) ?? '';
+    const color = colorByName.get(name) ?? '';
     const path = points.map((point) => `${x(point.x).toFixed(1)},${y(point.y).toFixed(1)}`).join(' ');
-    const few = points.length > 20 ? [] : points;
-    const dots = few.map(
+    const marked = points.length > 20 ? [] : points;
+    const dots = marked.map(
       (point) =>
-        `<circle cx="${x(point.x).toFixed(1)}" cy="${y(point.y).toFixed(1)}" r="3" fill="${colour}"/>`,
+        `<circle cx="${x(point.x).toFixed(1)}" cy="${y(point.y).toFixed(1)}" r="3" fill="${color}"/>`,
     );
-    return `<polyline points="${path}" fill="none" stroke="${colour}" stroke-width="2"/>${dots.join('')}`;
+    return `<polyline points="${path}" fill="none" stroke="${color}" stroke-width="2"/>${dots.join('')}`;
   });
-  const labelled = [least, most].map((value, index) => {
+  const labels = [min, max].map((value, index) => {
     const anchor = index === 0 ? 'start' : 'end';
-    return `<text text-anchor="${anchor}" x="${x(value).toFixed(1)}" y="${chartHeight - 22}">${short(value)}</text>`;
+    return `<text text-anchor="${anchor}" x="${x(value).toFixed(1)}" y="${chartHeight - 22}">${abbreviate(value)}</text>`;
   });
   const middle = plot.left + plotWidth / 2;
   const xTitle = `<text class="middle" x="${middle}" y="${chartHeight - 22}">${escape(chart.xTitle)}</text>`;
-  return [...curves, ...labelled, xTitle].join('');
+  return [...curves, ...labels, xTitle].join('');
 }
 
 /** Rounds `value` up to an axis maximum whose quarters are also round numbers. */
-export function niceTop(value: number): number {
+export function axisMax(value: number): number {
   if (value <= 0) return 1;
   const power = 10 ** Math.floor(Math.log10(value));
   const factor =
@@ -158,13 +184,13 @@ export function niceTop(value: number): number {
 }
 
 /** Formats a number with three significant digits and a `k` or `M` suffix. */
-export function short(value: number): string {
-  if (value >= 1_000_000) return `${trimmed(value / 1_000_000)}M`;
-  if (value >= 1_000) return `${trimmed(value / 1_000)}k`;
-  return trimmed(value);
+export function abbreviate(value: number): string {
+  if (value >= 1_000_000) return `${round(value / 1_000_000)}M`;
+  if (value >= 1_000) return `${round(value / 1_000)}k`;
+  return round(value);
 }
 
-function trimmed(value: number): string {
+function round(value: number): string {
   return String(Number(value.toPrecision(3)));
 }
 

@@ -7,12 +7,12 @@
  */
 import { mkdirSync } from 'node:fs';
 import path from 'node:path';
+import { roundRobin, times } from '../harness/helpers.js';
+import type { ProcessGroup } from '../harness/process-group.js';
 import { decodePutRevision, decodeRangeValue, encodePut, encodeRange } from '../wire/etcd-messages.js';
 import { GrpcConnection } from '../wire/grpc-connection.js';
 import { HttpConnection } from '../wire/http-connection.js';
-import { ProcessGroup } from './process-group.js';
-import type { Connection } from '../wire/connection.js';
-import type { Door, System } from './system.js';
+import type { Connection, Endpoint, System } from './system.js';
 
 export const host = '127.0.0.1';
 const members = [0, 1, 2];
@@ -25,25 +25,21 @@ interface MemberStatus {
 
 export const etcd: System = {
   name: 'etcd',
-  promise: {
-    write: 'fsync on 2 of 3 members before the reply; survives the loss of any one member',
-    read: 'linearizable (serializable=false), by the read index',
+  guarantees: {
+    write: 'fsync on 2 of 3 members; survives the loss of any one member',
+    read: 'linearizable (read index)',
   },
-  needs: { program: 'etcd', debianPackage: 'etcd-server' },
-  doors: ['etcd', 'etcd-any', 'etcd-json', 'etcd-json-any'],
-  async start(folder, port) {
-    mkdirSync(folder, { recursive: true });
-    const processes = new ProcessGroup('SIGKILL');
-    for (const member of members) startMember(processes, folder, port, member);
-    let leader = port;
-    await processes.whenReady('etcd', async () => {
-      const found = await leaderPort(port);
-      leader = found ?? leader;
-      return found !== null;
-    });
-    const any = clientPorts(port);
-    const gateways = [gateway('etcd-json', [leader]), gateway('etcd-json-any', any)];
-    return { processes, doors: [await grpc(leader), grpcEach(any), ...gateways] };
+  requires: { program: 'etcd', debianPackage: 'etcd-server' },
+  endpoints: ['etcd', 'etcd-any', 'etcd-json', 'etcd-json-any'],
+  async start(harness, port) {
+    const directory = harness.path(this.name);
+    mkdirSync(directory);
+    const processes = harness.createProcessGroup('SIGKILL');
+    for (const member of members) startMember(processes, directory, port, member);
+    const leader = await processes.waitUntilReady('etcd', () => leaderPort(port));
+    const all = clientPorts(port);
+    const gateways = [gateway('etcd-json', [leader]), gateway('etcd-json-any', all)];
+    return { processes, endpoints: [await sharedGrpc(leader), dedicatedGrpc(all), ...gateways] };
   },
 };
 
@@ -55,12 +51,12 @@ function clientPort(port: number, member: number): number {
   return port + 2 * member;
 }
 
-function startMember(processes: ProcessGroup, folder: string, port: number, member: number): void {
+function startMember(processes: ProcessGroup, directory: string, port: number, member: number): void {
   const url = (offset: number) => `http://${host}:${offset}`;
   const peer = (of: number) => url(clientPort(port, of) + 1);
   const client = url(clientPort(port, member));
-  const etcdArguments = [
-    ...['--name', `m${member}`, '--data-dir', path.join(folder, `m${member}`)],
+  const args = [
+    ...['--name', `m${member}`, '--data-dir', path.join(directory, `m${member}`)],
     ...['--listen-client-urls', client, '--advertise-client-urls', client],
     ...['--listen-peer-urls', peer(member), '--initial-advertise-peer-urls', peer(member)],
     ...['--initial-cluster', members.map((of) => `m${of}=${peer(of)}`).join(',')],
@@ -68,18 +64,18 @@ function startMember(processes: ProcessGroup, folder: string, port: number, memb
   ];
   // etcd 3.4 requires this variable on architectures that are not tested upstream.
   const env = process.arch === 'x64' ? {} : { ETCD_UNSUPPORTED_ARCH: process.arch };
-  processes.start('etcd', etcdArguments, path.join(folder, `m${member}.log`), env);
+  processes.start('etcd', args, path.join(directory, `m${member}.log`), env);
 }
 
 /** Returns the leader's client port, or null if the members do not yet agree on a leader. */
 async function leaderPort(port: number): Promise<number | null> {
   const statuses: MemberStatus[] = [];
   for (const member of members) {
-    const reply = await fetch(`http://${host}:${clientPort(port, member)}/v3/maintenance/status`, {
+    const response = await fetch(`http://${host}:${clientPort(port, member)}/v3/maintenance/status`, {
       method: 'POST',
       body: '{}',
     });
-    statuses.push((await reply.json()) as MemberStatus);
+    statuses.push((await response.json()) as MemberStatus);
   }
   const leader = statuses[0]?.leader ?? '0';
   if (leader === '0' || statuses.some((status) => status.leader !== leader)) return null;
@@ -87,40 +83,22 @@ async function leaderPort(port: number): Promise<number | null> {
   return index < 0 ? null : clientPort(port, index);
 }
 
-async function grpc(port: number): Promise<Door> {
-  const opening = Array.from({ length: sharedConnections }, () => GrpcConnection.open(host, port));
-  const connections = (await Promise.all(opening)).map(grpcKeys);
-  return {
-    name: 'etcd',
-    title: 'etcd, gRPC, the leader, shared connections',
-    connect(client) {
-      const connection = connections[client % connections.length];
-      return connection === undefined
-        ? Promise.reject(new Error('no connections'))
-        : Promise.resolve(connection);
-    },
-  };
+async function sharedGrpc(port: number): Promise<Endpoint> {
+  const opened = await Promise.all(times(sharedConnections, () => GrpcConnection.open(host, port)));
+  // A client must not close a connection that other clients use.
+  const connections = opened.map((connection) => ({ ...grpcKeyValue(connection), close: () => undefined }));
+  return { name: 'etcd', connect: (client) => Promise.resolve(roundRobin(connections, client)) };
 }
 
-function grpcEach(ports: readonly number[]): Door {
+function dedicatedGrpc(ports: readonly number[]): Endpoint {
   return {
     name: 'etcd-any',
-    title: 'etcd, gRPC, any member',
-    async connect(client) {
-      const connection = await GrpcConnection.open(host, portOf(ports, client));
-      return { ...grpcKeys(connection), close: () => connection.close() };
-    },
+    connect: async (client) => grpcKeyValue(await GrpcConnection.open(host, roundRobin(ports, client))),
   };
 }
 
-function portOf(ports: readonly number[], client: number): number {
-  const port = ports[client % ports.length];
-  if (port === undefined) throw new Error('no members');
-  return port;
-}
-
-/** Wraps a gRPC connection as a `Connection`. `close` is a no-op because other clients may share it. */
-export function grpcKeys(connection: GrpcConnection): Connection {
+/** Implements `Connection` over gRPC. */
+export function grpcKeyValue(connection: GrpcConnection): Connection {
   return {
     async put(key, value) {
       decodePutRevision(await connection.call('/etcdserverpb.KV/Put', encodePut(Buffer.from(key), value)));
@@ -128,27 +106,27 @@ export function grpcKeys(connection: GrpcConnection): Connection {
     async get(key) {
       return decodeRangeValue(await connection.call('/etcdserverpb.KV/Range', encodeRange(Buffer.from(key))));
     },
-    close: () => undefined,
+    close: () => connection.close(),
   };
 }
 
-function gateway(name: string, ports: readonly number[]): Door {
+function gateway(name: string, ports: readonly number[]): Endpoint {
   return {
     name,
-    title: `etcd, JSON gateway${ports.length > 1 ? ', any member' : ''}`,
     async connect(client) {
-      const connection = await HttpConnection.open(new URL(`http://${host}:${portOf(ports, client)}`));
-      return gatewayKeys(connection);
+      const connection = await HttpConnection.open(new URL(`http://${host}:${roundRobin(ports, client)}`));
+      return gatewayKeyValue(connection);
     },
   };
 }
 
-function gatewayKeys(connection: HttpConnection): Connection {
+function gatewayKeyValue(connection: HttpConnection): Connection {
   const post = async (endpoint: string, message: object) => {
     const body = Buffer.from(JSON.stringify(message));
-    const reply = await connection.request('POST', `/v3/kv/${endpoint}`, body);
-    if (reply.status !== 200) throw new Error(`${endpoint}: ${reply.status} ${reply.body.toString()}`);
-    return reply.body;
+    const response = await connection.request('POST', `/v3/kv/${endpoint}`, body);
+    if (response.status !== 200)
+      throw new Error(`${endpoint} returned ${response.status}: ${response.body.toString()}`);
+    return response.body;
   };
   const base64 = (key: string) => Buffer.from(key).toString('base64');
   return {
@@ -156,10 +134,10 @@ function gatewayKeys(connection: HttpConnection): Connection {
       await post('put', { key: base64(key), value: value.toString('base64') });
     },
     async get(key) {
-      const reply = JSON.parse((await post('range', { key: base64(key) })).toString()) as {
+      const response = JSON.parse((await post('range', { key: base64(key) })).toString()) as {
         kvs?: { value?: string }[];
       };
-      const [found] = reply.kvs ?? [];
+      const [found] = response.kvs ?? [];
       return found === undefined ? null : Buffer.from(found.value ?? '', 'base64');
     },
     close: () => connection.close(),

@@ -1,142 +1,223 @@
-/**
- * Runs Kvorum with the defaults of `npm start` (a controller and four workers), or with three workers to
- * match the other systems. Each additional worker adds overhead when all share one host.
- */
+/** Runs a Kvorum cluster with the launcher, and connects to it over HTTP. */
+import { randomBytes } from 'node:crypto';
+import { readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
-import { HttpConnection } from '../wire/http-connection.js';
+import { parse } from 'yaml';
 import { partitionOf } from '../../core/ring/hash.js';
-import { ProcessGroup } from './process-group.js';
-import type { Connection } from '../wire/connection.js';
-import type { Door, System } from './system.js';
+import { hashOfToken, newToken } from '../../platform/access/static-token.js';
+import type { Harness } from '../harness/harness.js';
+import { roundRobin } from '../harness/helpers.js';
+import type { ProcessGroup } from '../harness/process-group.js';
+import { memoryMegabytes, resetPeakMemory } from '../harness/procfs.js';
+import { HttpConnection } from '../wire/http-connection.js';
+import type { Credentials } from '../wire/http-connection.js';
+import type { Connection, Endpoint, System } from './system.js';
 
-export interface KvorumStatus {
+/** Directory of the compiled code. */
+export const distDirectory = path.resolve(import.meta.dirname, '../..');
+
+/** The fields of the controller's `/v1/status` that the benchmarks use. */
+interface Status {
+  controller: { pid: number };
   workers: { id: string; url: string; pid: number }[];
   partitions: { total: number; fullyReplicated: number };
 }
 
-export interface KvorumWorker {
-  id: string;
-  url: URL;
+interface ClusterOptions {
+  /** Name of the data directory. Starting a cluster with the same name again reuses its data. */
+  name?: string;
+  port?: number;
+  /** Additional launcher arguments. */
+  args?: string[];
+  /** Additional environment variables for every process. */
+  env?: NodeJS.ProcessEnv;
 }
 
-export interface Ring {
-  partitions: { primary: { id: string } }[];
+export class Cluster {
+  readonly workers: Status['workers'];
+  readonly urls: URL[];
+  readonly controllerPid: number;
+  /** Endpoint without client-side routing, which distributes the clients across all workers. */
+  readonly endpoint: Endpoint;
+
+  private constructor(
+    readonly processes: ProcessGroup,
+    readonly dataDirectory: string,
+    readonly controllerUrl: URL,
+    status: Status,
+  ) {
+    this.workers = status.workers;
+    this.urls = status.workers.map(({ url }) => new URL(url));
+    this.controllerPid = status.controller.pid;
+    this.endpoint = anyWorker(this.urls);
+  }
+
+  /** Starts a controller and, by default, four workers. Resolves when all partitions are fully replicated. */
+  static async start(harness: Harness, options: ClusterOptions = {}): Promise<Cluster> {
+    const { name = 'kvorum', port = harness.port, args = [], env } = options;
+    const directory = harness.path(name);
+    const controllerUrl = new URL(`http://127.0.0.1:${port}`);
+    const processes = harness.createProcessGroup();
+    const launcher = path.join(distDirectory, 'launcher/main.js');
+    const launcherArgs = [launcher, '--port', String(port), '--data-dir', directory, ...args];
+    processes.start(process.execPath, launcherArgs, `${directory}.log`, env);
+    const ready = await processes.waitUntilReady(name, async () => {
+      const status = await getJson<Status>(controllerUrl, '/v1/status');
+      // If the ports were already in use, the status would come from a different cluster.
+      const pids = processes.pids();
+      return status.workers.every(({ pid }) => pids.includes(pid)) && isReplicated(status) ? status : null;
+    });
+    return new Cluster(processes, directory, controllerUrl, ready);
+  }
+
+  status(): Promise<Status> {
+    return getJson(this.controllerUrl, '/v1/status');
+  }
+
+  /** Returns the ID of each partition's primary, indexed by partition. */
+  async primaries(): Promise<string[]> {
+    const ring = await getJson<{ partitions: { primary: { id: string } }[] }>(this.controllerUrl, '/v1/ring');
+    return ring.partitions.map(({ primary }) => primary.id);
+  }
+
+  /** Returns each worker's peak memory since its start or `resetPeakMemory`, or 0 if it has exited. */
+  peakMegabytes(): number[] {
+    return this.workers.map(({ pid }) => memoryMegabytes(pid, 'VmHWM'));
+  }
+
+  resetPeakMemory(): void {
+    for (const { pid } of this.workers) resetPeakMemory(pid);
+  }
+
+  /** Sends SIGKILL to all workers, then to the controller and the launcher. */
+  async kill(): Promise<void> {
+    for (const { pid } of this.workers) process.kill(pid, 'SIGKILL');
+    process.kill(this.controllerPid, 'SIGKILL');
+    await this.processes.stop('SIGKILL');
+  }
 }
 
-type DoorName = Pick<Door, 'name' | 'title'>;
+export function isReplicated({ partitions }: Status): boolean {
+  return partitions.total > 0 && partitions.fullyReplicated === partitions.total;
+}
 
-const launcher = path.resolve(import.meta.dirname, '../../launcher/main.js');
+async function getJson<Body>(base: URL, target: string): Promise<Body> {
+  const response = await fetch(new URL(target, base));
+  if (!response.ok) throw new Error(`GET ${response.url} returned ${response.status}`);
+  return (await response.json()) as Body;
+}
 
-const ownName: DoorName = { name: 'kvorum', title: 'Kvorum' };
-export const kvorum = systemOf(ownName, []);
-export const kvorumOfThree = systemOf({ name: 'kvorum-3', title: 'Kvorum of three' }, ['--workers', '3']);
-
-function systemOf({ name, title }: DoorName, launcherOptions: string[]): System {
-  return {
-    name,
-    promise: {
-      write: 'fsync on 2 of 3 replicas before the reply; survives the loss of any one worker',
-      read: 'linearizable, by the primary under its lease',
-    },
-    needs: null,
-    doors: [name, `${name}-primary`],
-    async start(folder, port) {
-      const processes = startLauncher(folder, port, launcherOptions);
-      const status = await whenReplicated(processes, port);
-      const workers = status.workers.map(({ id, url }) => ({ id, url: new URL(url) }));
-      const primaryDoor = await primaries({ name: `${name}-primary`, title }, workers, port);
-      return { processes, doors: [anyWorker(workers, { name, title }), primaryDoor] };
-    },
+/** Returns the memory limit of a worker in the Helm chart's default values, in MB. */
+export function workerMemoryLimitMegabytes(): number {
+  const file = path.join(distDirectory, '../charts/kvorum/values.yaml');
+  const values = parse(readFileSync(file, 'utf8')) as {
+    cluster: { resources: { limits: { memory: string } } };
   };
+  const [, amount, unit = ''] = /^(\d+)([KMG]i)?$/.exec(values.cluster.resources.limits.memory) ?? [];
+  return (Number(amount) * 1_024 ** ['', 'Ki', 'Mi', 'Gi'].indexOf(unit)) / 1e6;
 }
 
-export function startLauncher(folder: string, port: number, more: string[]): ProcessGroup {
-  const processes = new ProcessGroup();
-  const launcherArguments = [launcher, '--port', String(port), '--data-dir', folder, ...more];
-  processes.start(process.execPath, launcherArguments, `${folder}.log`);
-  return processes;
-}
-
-/** Waits until every partition is fully replicated and returns the cluster status. */
-export async function whenReplicated(processes: ProcessGroup, port: number): Promise<KvorumStatus> {
-  await processes.whenReady('kvorum', async () => {
-    const { workers, partitions } = await readStatus(port);
-    const own = processes.pids();
-    // If the ports were already in use, the status would come from a different cluster.
-    if (!workers.every(({ pid }) => own.includes(pid))) return false;
-    return partitions.total > 0 && partitions.fullyReplicated === partitions.total;
-  });
-  return readStatus(port);
-}
-
-export async function readStatus(port: number): Promise<KvorumStatus> {
-  const reply = await fetch(`http://127.0.0.1:${port}/v1/status`);
-  if (!reply.ok) throw new Error(`the controller answers ${reply.status}`);
-  return (await reply.json()) as KvorumStatus;
-}
-
-export async function readRing(port: number): Promise<Ring> {
-  const reply = await fetch(`http://127.0.0.1:${port}/v1/ring`);
-  if (!reply.ok) throw new Error(`the controller answers ${reply.status}`);
-  return (await reply.json()) as Ring;
-}
-
-/**
- * Creates an endpoint without client-side routing. Each client connects to one worker, which forwards
- * requests.
- */
-export function anyWorker(workers: readonly KvorumWorker[], { name, title } = ownName): Door {
+/** Returns an endpoint that connects each client to one of `urls`. That worker forwards requests as needed. */
+export function anyWorker(
+  urls: readonly URL[],
+  options: { name?: string; credentials?: Credentials; idempotencyKeys?: boolean } = {},
+): Endpoint {
   return {
-    name,
-    title: `${title}, any worker`,
+    name: options.name ?? 'kvorum',
     async connect(client) {
-      const worker = workers[client % workers.length];
-      if (worker === undefined) throw new Error('no workers');
-      const connection = await HttpConnection.open(worker.url);
-      return httpKeys(
-        () => connection,
-        () => connection.close(),
-      );
+      const connection = await HttpConnection.open(roundRobin(urls, client), options.credentials);
+      return keyValueConnection([connection], () => connection, options.idempotencyKeys);
     },
   };
 }
 
-/** Creates an endpoint that uses the ring to send each request directly to the key's primary. */
-async function primaries(
-  { name, title }: DoorName,
-  workers: readonly KvorumWorker[],
-  port: number,
-): Promise<Door> {
-  const ring = await readRing(port);
-  const owners = ring.partitions.map(({ primary }) => primary.id);
+/** Returns an endpoint that uses the ring to send each request directly to the key's primary. */
+async function primaryRouting(cluster: Cluster, name: string): Promise<Endpoint> {
+  const workerIds = cluster.workers.map(({ id }) => id);
+  const workerByPartition = (await cluster.primaries()).map((id) => workerIds.indexOf(id));
   return {
     name,
-    title: `${title}, the key’s primary`,
     async connect() {
-      const byId = new Map<string, HttpConnection>();
-      for (const { id, url } of workers) byId.set(id, await HttpConnection.open(url));
-      const of = (key: string) => {
-        const connection = byId.get(owners[partitionOf(Buffer.from(key), owners.length)] ?? '');
-        if (connection === undefined) throw new Error(`no primary is known for ${key}`);
+      const connections = await Promise.all(cluster.urls.map((url) => HttpConnection.open(url)));
+      return keyValueConnection(connections, (key) => {
+        const worker = workerByPartition[partitionOf(Buffer.from(key), workerByPartition.length)];
+        const connection = connections[worker ?? -1];
+        if (connection === undefined) throw new Error(`the primary of key ${key} is unknown`);
         return connection;
-      };
-      return httpKeys(of, () => byId.forEach((connection) => connection.close()));
+      });
     },
   };
 }
 
-export function httpKeys(of: (key: string) => HttpConnection, close: () => void): Connection {
+/** Implements `Connection` over `connections`, from which `route` selects one for each key. */
+export function keyValueConnection(
+  connections: readonly HttpConnection[],
+  route: (key: string) => HttpConnection,
+  idempotencyKeys = false,
+): Connection {
+  const clientId = randomBytes(6).toString('base64url');
+  let writes = 0;
   return {
     async put(key, value) {
-      const { status, body } = await of(key).request('PUT', `/v1/kv/${key}`, value);
-      if (status !== 200 && status !== 201) throw new Error(`PUT: ${status} ${body.toString()}`);
+      const headers = idempotencyKeys ? `Idempotency-Key: ${clientId}-${writes++}\r\n` : '';
+      const { status, body } = await route(key).request('PUT', `/v1/kv/${key}`, value, headers);
+      if (status !== 200 && status !== 201) throw new Error(`PUT returned ${status}: ${body.toString()}`);
     },
     async get(key) {
-      const { status, body } = await of(key).request('GET', `/v1/kv/${key}`);
+      const { status, body } = await route(key).request('GET', `/v1/kv/${key}`);
       if (status === 404) return null;
-      if (status !== 200) throw new Error(`GET: ${status} ${body.toString()}`);
+      if (status !== 200) throw new Error(`GET returned ${status}: ${body.toString()}`);
       return body;
     },
-    close,
+    close: () => connections.forEach((connection) => connection.close()),
   };
 }
+
+function defineSystem(name: string, args: string[]): System {
+  return {
+    name,
+    guarantees: {
+      write: 'fsync on 2 of 3 replicas; survives the loss of any one worker',
+      read: 'linearizable (read lease)',
+    },
+    requires: null,
+    endpoints: [name, `${name}-primary`],
+    async start(harness, port) {
+      const cluster = await Cluster.start(harness, { name, port, args });
+      const direct = await primaryRouting(cluster, `${name}-primary`);
+      return { processes: cluster.processes, endpoints: [anyWorker(cluster.urls, { name }), direct] };
+    },
+  };
+}
+
+/** Kvorum with the defaults of `npm start`: four workers. */
+export const kvorum = defineSystem('kvorum', []);
+
+/** Kvorum with as many servers as the other systems. Each worker adds overhead when all share one host. */
+export const kvorumThreeWorkers = defineSystem('kvorum-3', ['--workers', '3']);
+
+/** Kvorum with client TLS and token authentication. */
+export const kvorumTls: System = {
+  ...kvorum,
+  name: 'kvorum-tls',
+  endpoints: ['kvorum-tls'],
+  async start(harness, port) {
+    const { name } = this;
+    const token = newToken();
+    const policyFile = harness.path('access-policy.yaml');
+    const spec = {
+      subjects: [{ tokenSha256: hashOfToken(token) }],
+      rules: [{ keys: ['*'], verbs: ['read', 'write'] }],
+    };
+    const policy = { apiVersion: 'kvorum.dev/v1alpha1', kind: 'KvorumAccess', metadata: { name }, spec };
+    writeFileSync(policyFile, JSON.stringify(policy));
+    const cluster = await Cluster.start(harness, {
+      name,
+      port,
+      args: ['--tls', '--access-policy-file', policyFile],
+    });
+    const ca = readFileSync(path.join(cluster.dataDirectory, 'tls/ca.crt'), 'utf8');
+    const credentials = { ca, headers: `Authorization: Bearer ${token}\r\n` };
+    return { processes: cluster.processes, endpoints: [anyWorker(cluster.urls, { name, credentials })] };
+  },
+};

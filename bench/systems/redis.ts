@@ -5,8 +5,8 @@
 import { mkdirSync } from 'node:fs';
 import path from 'node:path';
 import { encodeCommand, RespConnection } from '../wire/resp-connection.js';
-import { ProcessGroup } from './process-group.js';
-import type { System } from './system.js';
+import type { ProcessGroup } from '../harness/process-group.js';
+import type { Connection, System } from './system.js';
 
 const host = '127.0.0.1';
 const replicas = 2;
@@ -14,51 +14,48 @@ const waitTimeoutMs = 5_000;
 
 export const redis: System = {
   name: 'redis',
-  promise: {
-    write:
-      'fsync on the master and on one replica before the reply; without consensus: a failover can lose it',
-    read: 'by the master, which cannot know that it has been replaced',
+  guarantees: {
+    write: 'fsync on the master and one replica; a failover can lose it',
+    read: 'served by the master; can be stale after a failover',
   },
-  needs: { program: 'redis-server', debianPackage: 'redis-server' },
-  doors: ['redis'],
-  async start(folder, port) {
-    const processes = new ProcessGroup();
-    for (let member = 0; member <= replicas; member += 1) startMember(processes, folder, port, member);
-    await processes.whenReady('redis', async () => {
+  requires: { program: 'redis-server', debianPackage: 'redis-server' },
+  endpoints: ['redis'],
+  async start(harness, port) {
+    const directory = harness.path(this.name);
+    const processes = harness.createProcessGroup();
+    for (let member = 0; member <= replicas; member += 1) startMember(processes, directory, port, member);
+    await processes.waitUntilReady('redis', async () => {
       const connection = await RespConnection.open(host, port);
       const [replication] = await connection.send(encodeCommand(['INFO', 'replication']), 1);
       connection.close();
-      return (String(replication).match(/state=online/g) ?? []).length === replicas;
+      return (String(replication).match(/state=online/g) ?? []).length === replicas ? true : null;
     });
-    return {
-      processes,
-      doors: [{ name: 'redis', title: 'Redis, always + WAIT 1', connect: () => keys(port) }],
-    };
+    return { processes, endpoints: [{ name: 'redis', connect: () => connect(port) }] };
   },
 };
 
-function startMember(processes: ProcessGroup, folder: string, port: number, member: number): void {
-  const own = path.join(folder, `r${member}`);
-  mkdirSync(own, { recursive: true });
-  const redisArguments = [
-    ...['--port', String(port + member), '--bind', host, '--dir', own, '--save', ''],
+function startMember(processes: ProcessGroup, directory: string, port: number, member: number): void {
+  const dataDirectory = path.join(directory, `r${member}`);
+  mkdirSync(dataDirectory, { recursive: true });
+  const args = [
+    ...['--port', String(port + member), '--bind', host, '--dir', dataDirectory, '--save', ''],
     ...['--appendonly', 'yes', '--appendfsync', 'always', '--repl-diskless-sync-delay', '0'],
     ...(member === 0 ? [] : ['--replicaof', `${host} ${port}`]),
   ];
-  processes.start('redis-server', redisArguments, path.join(own, 'log'));
+  processes.start('redis-server', args, path.join(dataDirectory, 'log'));
 }
 
-async function keys(port: number) {
+async function connect(port: number): Promise<Connection> {
   const connection = await RespConnection.open(host, port);
   const wait = encodeCommand(['WAIT', '1', String(waitTimeoutMs)]);
   return {
-    async put(key: string, value: Buffer) {
+    async put(key, value) {
       const batch = Buffer.concat([encodeCommand(['SET', key, value]), wait]);
       const [set, acknowledged] = await connection.send(batch, 2);
       if (set !== 'OK' || Number(acknowledged) < 1)
         throw new Error(`SET: ${String(set)}, WAIT: ${String(acknowledged)}`);
     },
-    async get(key: string) {
+    async get(key) {
       const [value] = await connection.send(encodeCommand(['GET', key]), 1);
       return value instanceof Buffer ? value : null;
     },

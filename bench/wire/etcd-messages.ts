@@ -1,5 +1,5 @@
 /**
- * Minimal protobuf codec for etcd puts and gets, plus field helpers for other messages. Handwritten because a
+ * Minimal protobuf codec for the etcd messages that the benchmarks use. Handwritten because a
  * generated codec would cost the load generator more than the request itself.
  * Field numbers: etcd 3.4, etcdserver/etcdserverpb/rpc.proto and mvcc/mvccpb/kv.proto.
  */
@@ -25,7 +25,7 @@ export function encodeRange(key: Buffer): Buffer {
 export function decodePutRevision(message: Buffer): number {
   const header = findField(message, 1);
   const revision = header instanceof Buffer ? findField(header, 3) : null;
-  if (typeof revision !== 'number' || revision === 0) throw new Error('a PutResponse without a revision');
+  if (typeof revision !== 'number' || revision === 0) throw new Error('PutResponse has no revision');
   return revision;
 }
 
@@ -42,13 +42,13 @@ function fieldSize(bytes: Buffer): number {
 }
 
 /** Encodes a varint field. */
-export function numberField(field: number, value: number): Buffer {
+function numberField(field: number, value: number): Buffer {
   const message = Buffer.allocUnsafe(1 + varintSize(value));
   writeVarint(message, message.writeUInt8((field << 3) | varint, 0), value);
   return message;
 }
 
-export function bytesField(field: number, bytes: Buffer): Buffer {
+function bytesField(field: number, bytes: Buffer): Buffer {
   const message = Buffer.allocUnsafe(fieldSize(bytes));
   writeField(message, 0, field, bytes);
   return message;
@@ -73,21 +73,21 @@ function writeVarint(into: Buffer, at: number, value: number): number {
 }
 
 /**
- * Returns the first field with number `wanted`, or null. Varints above 2^53 lose precision, but none of the
+ * Returns the first field with number `fieldNumber`, or null. Varints above 2^53 lose precision, but none of the
  * fields used here is that large.
  */
-export function findField(message: Buffer, wanted: number): Buffer | number | null {
-  for (const [field, value] of fieldsIn(message)) if (field === wanted) return value;
+function findField(message: Buffer, fieldNumber: number): Buffer | number | null {
+  for (const [field, value] of decodeFields(message)) if (field === fieldNumber) return value;
   return null;
 }
 
-export function countFields(message: Buffer, wanted: number): number {
+function countFields(message: Buffer, fieldNumber: number): number {
   let count = 0;
-  for (const [field] of fieldsIn(message)) if (field === wanted) count += 1;
+  for (const [field] of decodeFields(message)) if (field === fieldNumber) count += 1;
   return count;
 }
 
-function* fieldsIn(message: Buffer): Generator<[field: number, value: Buffer | number]> {
+function* decodeFields(message: Buffer): Generator<[field: number, value: Buffer | number]> {
   let offset = 0;
   const readVarint = (): number => {
     let value = 0;
@@ -100,14 +100,76 @@ function* fieldsIn(message: Buffer): Generator<[field: number, value: Buffer | n
   };
   while (offset < message.length) {
     const tag = readVarint();
-    const [field, kind] = [tag >> 3, tag & 7];
-    if (kind !== varint && kind !== lengthDelimited) throw new Error(`a field of kind ${kind}`);
+    const [field, wireType] = [tag >> 3, tag & 7];
+    if (wireType !== varint && wireType !== lengthDelimited)
+      throw new Error(`unsupported protobuf wire type ${wireType}`);
     const number = readVarint();
-    if (kind === varint) {
+    if (wireType === varint) {
       yield [field, number];
       continue;
     }
     offset += number;
     yield [field, message.subarray(offset - number, offset)];
   }
+}
+
+/** Encodes a TxnRequest of puts: success = 2, containing request_put = 2. */
+export function encodePuts(keys: readonly string[], value: Buffer): Buffer {
+  return Buffer.concat(keys.map((key) => bytesField(2, bytesField(2, encodePut(Buffer.from(key), value)))));
+}
+
+/** TxnResponse: succeeded = 2. */
+export function hasSucceeded(message: Buffer): boolean {
+  return findField(message, 2) === 1;
+}
+
+/** RangeRequest: key = 1, range_end = 2 (not included), limit = 3, keys_only = 8. Linearizable. */
+export function encodeList(start: string, end: string, limit: number): Buffer {
+  return Buffer.concat([
+    bytesField(1, Buffer.from(start)),
+    bytesField(2, Buffer.from(end)),
+    numberField(3, limit),
+    numberField(8, 1),
+  ]);
+}
+
+/** Returns the exclusive upper bound of the keys with `prefix`, which must end in an ASCII character. */
+export function prefixRangeEnd(prefix: string): string {
+  return prefix.slice(0, -1) + String.fromCharCode(prefix.charCodeAt(prefix.length - 1) + 1);
+}
+
+/** RangeResponse: kvs = 2. */
+export function countRows(message: Buffer): number {
+  return countFields(message, 2);
+}
+
+/** LeaseGrantRequest: TTL = 1, ID = 2. */
+export function encodeGrant(lease: number, seconds: number): Buffer {
+  return Buffer.concat([numberField(1, seconds), numberField(2, lease)]);
+}
+
+/** PutRequest: lease = 3. */
+export function encodeLeasedPut(key: string, value: Buffer, lease: number): Buffer {
+  return Buffer.concat([encodePut(Buffer.from(key), value), numberField(3, lease)]);
+}
+
+/** LeaseKeepAliveRequest: ID = 1. */
+export function encodeKeepAlive(lease: number): Buffer {
+  return numberField(1, lease);
+}
+
+/** LeaseKeepAliveResponse: TTL = 3, omitted if the lease has expired. */
+export function isKeptAlive(message: Buffer): boolean {
+  return findField(message, 3) !== null;
+}
+
+/** WatchRequest: create_request = 1, containing key = 1, range_end = 2. An empty `end` watches one key. */
+export function encodeWatch(start: string, end: string): Buffer {
+  const range = end === '' ? [] : [bytesField(2, Buffer.from(end))];
+  return bytesField(1, Buffer.concat([bytesField(1, Buffer.from(start)), ...range]));
+}
+
+/** WatchResponse: created = 3, events = 11. */
+export function decodeWatchResponse(message: Buffer): { isCreated: boolean; events: number } {
+  return { isCreated: findField(message, 3) === 1, events: countFields(message, 11) };
 }

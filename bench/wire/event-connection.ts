@@ -3,8 +3,8 @@ import { connect } from 'node:net';
 import type { Socket } from 'node:net';
 import { receiveBytes } from '../../platform/socket-bytes.js';
 
-const isLive = 'event: synced\n';
-const isChange = 'event: put\n';
+const syncedMarker = 'event: synced\n';
+const putMarker = 'event: put\n';
 
 export class EventConnection {
   private unread = '';
@@ -12,20 +12,20 @@ export class EventConnection {
 
   private constructor(
     private readonly socket: Socket,
-    private readonly opened: () => void,
-    private readonly told: (events: number) => void,
+    private readonly onOpen: () => void,
+    private readonly onEvents: (events: number) => void,
   ) {
-    receiveBytes(socket, (bytes) => this.take(bytes.toString('latin1')));
+    receiveBytes(socket, (bytes) => this.receive(bytes.toString('latin1')));
   }
 
   /** Opens a watch stream. Resolves on the `synced` event, after which every change is delivered. */
-  static open(url: URL, target: string, told: (events: number) => void): Promise<EventConnection> {
+  static open(url: URL, target: string, onEvents: (events: number) => void): Promise<EventConnection> {
     return new Promise((resolve, reject) => {
       const socket = connect(Number(url.port), url.hostname);
-      const connection = new EventConnection(socket, () => resolve(connection), told);
+      const connection = new EventConnection(socket, () => resolve(connection), onEvents);
       socket.once('connect', () => socket.write(`GET ${target} HTTP/1.1\r\nHost: ${url.host}\r\n\r\n`));
       socket.on('error', reject);
-      socket.on('close', () => reject(new Error('the stream of events has ended')));
+      socket.on('close', () => reject(new Error('the watch stream closed')));
     });
   }
 
@@ -33,18 +33,20 @@ export class EventConnection {
     this.socket.destroy();
   }
 
-  private take(arrived: string): void {
-    this.unread += arrived;
+  private receive(text: string): void {
+    this.unread += text;
     if (!this.isOpen) {
-      const liveAt = this.unread.indexOf(isLive);
-      if (liveAt < 0) return;
+      const status = /^HTTP\/1\.1 (\d{3})/.exec(this.unread)?.[1] ?? '200';
+      if (status !== '200') this.socket.destroy(new Error(`the watch request returned ${status}`));
+      const syncedAt = this.unread.indexOf(syncedMarker);
+      if (syncedAt < 0) return;
       this.isOpen = true;
-      this.unread = this.unread.slice(liveAt + isLive.length);
-      this.opened();
+      this.unread = this.unread.slice(syncedAt + syncedMarker.length);
+      this.onOpen();
     }
-    const changes = this.unread.split(isChange).length - 1;
+    const changes = this.unread.split(putMarker).length - 1;
     // Keep a possible partial marker. The tail is too short to contain one that was already counted.
-    this.unread = this.unread.slice(1 - isChange.length);
-    if (changes > 0) this.told(changes);
+    this.unread = this.unread.slice(1 - putMarker.length);
+    if (changes > 0) this.onEvents(changes);
   }
 }

@@ -11,22 +11,22 @@ import { receiveBytes } from '../../platform/socket-bytes.js';
 
 const frameType = { data: 0, headers: 1, reset: 3, settings: 4, ping: 6, goAway: 7, windowUpdate: 8 };
 const flags = { acknowledge: 1, endStream: 1, endHeaders: 4, padded: 8 };
-const windowDefault = 65_535;
+const defaultWindow = 65_535;
 /** Frame size that every receiver must accept (the initial SETTINGS_MAX_FRAME_SIZE). */
-const frameBytesMax = 16_384;
-const windowMax = 2 ** 31 - 1;
+const maxFrameBytes = 16_384;
+const maxWindow = 2 ** 31 - 1;
 /** Number of received bytes after which the connection's flow-control window is replenished. */
-const topUpBytes = 2 ** 24;
+const windowUpdateBytes = 2 ** 24;
 
 interface Call {
   /** Called with each complete message. */
-  take: (message: Buffer) => void;
+  onMessage: (message: Buffer) => void;
   /** Called once when the call finishes, with null on success. */
-  end: (error: Error | null) => void;
+  onEnd: (error: Error | null) => void;
   /** Buffered fragments of an incomplete message. */
-  pieces: Buffer[];
+  fragments: Buffer[];
   receivedBytes: number;
-  wantedBytes: number;
+  expectedBytes: number;
   /** Remaining send window of this stream, in bytes. */
   window: number;
 }
@@ -39,35 +39,35 @@ export interface GrpcStream {
 /** Size of the gRPC message prefix: a compression flag and the length. */
 const prefixBytes = 5;
 
-const nothing = Buffer.alloc(0);
+const empty = Buffer.alloc(0);
 
 export class GrpcConnection {
   private readonly calls = new Map<number, Call>();
-  private unread: Buffer = nothing;
+  private unread: Buffer = empty;
   private unsent: Buffer[] = [];
   private nextStream = 1;
   /** Remaining send window of the connection, and the initial send window of each new stream. */
-  private sendWindow = windowDefault;
-  private streamWindow = windowDefault;
+  private sendWindow = defaultWindow;
+  private streamWindow = defaultWindow;
   private waitingForWindow: { frames: Buffer; dataBytes: number }[] = [];
   private receivedBytes = 0;
-  private ended: Error | null = null;
+  private closeError: Error | null = null;
 
   private constructor(
     private readonly socket: Socket,
     private readonly authority: string,
   ) {
     socket.setNoDelay(true);
-    receiveBytes(socket, (bytes) => this.take(bytes));
+    receiveBytes(socket, (bytes) => this.receive(bytes));
     socket.on('error', (error) => this.fail(error));
     socket.on('close', () => this.fail(new Error('connection closed')));
     socket.write('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n');
     const settings = Buffer.alloc(12);
     settings.writeUInt16BE(2, 0); // ENABLE_PUSH = 0
     settings.writeUInt16BE(4, 6); // INITIAL_WINDOW_SIZE
-    settings.writeUInt32BE(windowMax, 8);
+    settings.writeUInt32BE(maxWindow, 8);
     socket.write(frame(frameType.settings, 0, 0, settings));
-    socket.write(windowUpdate(windowMax - windowDefault));
+    socket.write(windowUpdate(maxWindow - defaultWindow));
   }
 
   static open(host: string, port: number): Promise<GrpcConnection> {
@@ -88,40 +88,40 @@ export class GrpcConnection {
       let reply: Buffer | null = null;
       const end = (error: Error | null) => {
         if (error === null && reply !== null) resolve(reply);
-        else reject(error ?? new Error('the call failed: no message in the reply'));
+        else reject(error ?? new Error('the call failed: the response has no message'));
       };
-      const { stream, head } = this.begin(path, (whole) => (reply = whole), end);
+      const { stream, head } = this.startCall(path, (response) => (reply = response), end);
       const frames = Buffer.concat([head, ...dataFrames(stream, message, flags.endStream)]);
       this.waitingForWindow.push({ frames, dataBytes });
-      this.sendWhatFits();
+      this.flushWithinWindow();
     });
   }
 
-  /** Opens a bidirectional stream that lasts until `close`. Calls `end` once if it terminates earlier. */
-  stream(path: string, take: Call['take'], end: Call['end']): GrpcStream {
-    const { stream, head, call } = this.begin(path, take, end);
+  /** Opens a bidirectional stream that lasts until `close`. Calls `onEnd` once if it terminates earlier. */
+  stream(path: string, onMessage: Call['onMessage'], onEnd: Call['onEnd']): GrpcStream {
+    const { stream, head, call } = this.startCall(path, onMessage, onEnd);
     this.send(head);
     return {
       send: (message) => {
         const dataBytes = prefixBytes + message.length;
-        if (dataBytes > call.window) throw new Error('the server does not take what is sent to it');
+        if (dataBytes > call.window) throw new Error('the send window of the stream is exhausted');
         call.window -= dataBytes;
         this.waitingForWindow.push({ frames: Buffer.concat(dataFrames(stream, message, 0)), dataBytes });
-        this.sendWhatFits();
+        this.flushWithinWindow();
       },
     };
   }
 
-  private begin(
+  private startCall(
     path: string,
-    take: Call['take'],
-    end: Call['end'],
+    onMessage: Call['onMessage'],
+    onEnd: Call['onEnd'],
   ): { stream: number; head: Buffer; call: Call } {
-    if (this.ended !== null) throw this.ended;
+    if (this.closeError !== null) throw this.closeError;
     const stream = this.nextStream;
     this.nextStream += 2;
-    const received = { pieces: [], receivedBytes: 0, wantedBytes: prefixBytes };
-    const call: Call = { take, end, ...received, window: this.streamWindow };
+    const received = { fragments: [], receivedBytes: 0, expectedBytes: prefixBytes };
+    const call: Call = { onMessage, onEnd, ...received, window: this.streamWindow };
     this.calls.set(stream, call);
     const head = frame(frameType.headers, flags.endHeaders, stream, this.headerBlock(path, stream === 1));
     return { stream, head, call };
@@ -146,7 +146,7 @@ export class GrpcConnection {
     return Buffer.concat([post, target, authority, contentType, te]);
   }
 
-  private sendWhatFits(): void {
+  private flushWithinWindow(): void {
     let [next] = this.waitingForWindow;
     while (next !== undefined && next.dataBytes <= this.sendWindow) {
       this.sendWindow -= next.dataBytes;
@@ -167,89 +167,94 @@ export class GrpcConnection {
     });
   }
 
-  private take(chunk: Buffer): void {
+  private receive(chunk: Buffer): void {
     const bytes = this.unread.length === 0 ? chunk : Buffer.concat([this.unread, chunk]);
     let at = 0;
     while (bytes.length - at >= 9) {
       const end = at + 9 + bytes.readUIntBE(at, 3);
       if (bytes.length < end) break;
-      const stream = bytes.readUInt32BE(at + 5) & windowMax;
-      this.takeFrame(bytes.readUInt8(at + 3), bytes.readUInt8(at + 4), stream, bytes.subarray(at + 9, end));
+      const stream = bytes.readUInt32BE(at + 5) & maxWindow;
+      this.receiveFrame(
+        bytes.readUInt8(at + 3),
+        bytes.readUInt8(at + 4),
+        stream,
+        bytes.subarray(at + 9, end),
+      );
       at = end;
     }
     // Copy the remainder, because the receive buffer is reused across all connections.
-    this.unread = at === bytes.length ? nothing : Buffer.from(bytes.subarray(at));
+    this.unread = at === bytes.length ? empty : Buffer.from(bytes.subarray(at));
   }
 
-  private takeFrame(type: number, flag: number, stream: number, payload: Buffer): void {
-    if (type === frameType.data) this.takeData(stream, payload, flag);
-    else if (type === frameType.settings && (flag & flags.acknowledge) === 0) this.takeSettings(payload);
+  private receiveFrame(type: number, flag: number, stream: number, payload: Buffer): void {
+    if (type === frameType.data) this.receiveData(stream, payload, flag);
+    else if (type === frameType.settings && (flag & flags.acknowledge) === 0) this.receiveSettings(payload);
     else if (type === frameType.ping && (flag & flags.acknowledge) === 0) {
       this.send(frame(frameType.ping, flags.acknowledge, 0, payload));
-    } else if (type === frameType.windowUpdate) this.topUp(stream, payload.readUInt32BE(0));
-    else if (type === frameType.reset) this.settle(stream, new Error('the call was reset'));
-    else if (type === frameType.goAway) this.fail(new Error('the server said goodbye'));
+    } else if (type === frameType.windowUpdate) this.growWindow(stream, payload.readUInt32BE(0));
+    else if (type === frameType.reset) this.finishCall(stream, new Error('the call was reset'));
+    else if (type === frameType.goAway) this.fail(new Error('the server sent GOAWAY'));
     const ends = type === frameType.data || type === frameType.headers;
-    if (ends && (flag & flags.endStream) !== 0) this.settle(stream, null);
+    if (ends && (flag & flags.endStream) !== 0) this.finishCall(stream, null);
   }
 
-  private topUp(stream: number, bytes: number): void {
+  private growWindow(stream: number, bytes: number): void {
     const call = this.calls.get(stream);
     if (call !== undefined) call.window += bytes;
     if (stream !== 0) return;
     this.sendWindow += bytes;
-    this.sendWhatFits();
+    this.flushWithinWindow();
   }
 
-  private takeData(stream: number, payload: Buffer, flag: number): void {
-    if ((flag & flags.padded) !== 0) throw new Error('padded data is not expected');
+  private receiveData(stream: number, payload: Buffer, flag: number): void {
+    if ((flag & flags.padded) !== 0) throw new Error('padded DATA frames are not supported');
     const call = this.calls.get(stream);
     if (call === undefined) return;
-    call.pieces.push(Buffer.from(payload));
+    call.fragments.push(Buffer.from(payload));
     call.receivedBytes += payload.length;
-    if (call.receivedBytes >= call.wantedBytes) takeMessages(call);
+    if (call.receivedBytes >= call.expectedBytes) deliverMessages(call);
     this.receivedBytes += payload.length;
-    if (this.receivedBytes < topUpBytes) return;
+    if (this.receivedBytes < windowUpdateBytes) return;
     this.send(windowUpdate(this.receivedBytes));
     this.receivedBytes = 0;
   }
 
-  private takeSettings(payload: Buffer): void {
+  private receiveSettings(payload: Buffer): void {
     for (let at = 0; at < payload.length; at += 6) {
       if (payload.readUInt16BE(at) === 4) this.streamWindow = payload.readUInt32BE(at + 2);
     }
     this.send(frame(frameType.settings, flags.acknowledge, 0, Buffer.alloc(0)));
   }
 
-  private settle(stream: number, error: Error | null): void {
+  private finishCall(stream: number, error: Error | null): void {
     const call = this.calls.get(stream);
     if (call === undefined) return;
     this.calls.delete(stream);
-    call.end(error);
+    call.onEnd(error);
   }
 
   private fail(error: Error): void {
-    this.ended ??= error;
-    for (const call of this.calls.values()) call.end(error);
+    this.closeError ??= error;
+    for (const call of this.calls.values()) call.onEnd(error);
     this.calls.clear();
   }
 }
 
 /** Delivers the complete messages of a call and keeps the remainder buffered. */
-function takeMessages(call: Call): void {
-  const [first] = call.pieces;
-  let rest = call.pieces.length === 1 && first !== undefined ? first : Buffer.concat(call.pieces);
-  let wanted = prefixBytes;
-  while (rest.length >= wanted) {
-    wanted = prefixBytes + rest.readUInt32BE(1);
-    if (rest.length < wanted) break;
-    call.take(rest.subarray(prefixBytes, wanted));
-    rest = rest.subarray(wanted);
-    wanted = prefixBytes;
+function deliverMessages(call: Call): void {
+  const [first] = call.fragments;
+  let rest = call.fragments.length === 1 && first !== undefined ? first : Buffer.concat(call.fragments);
+  let expected = prefixBytes;
+  while (rest.length >= expected) {
+    expected = prefixBytes + rest.readUInt32BE(1);
+    if (rest.length < expected) break;
+    call.onMessage(rest.subarray(prefixBytes, expected));
+    rest = rest.subarray(expected);
+    expected = prefixBytes;
   }
-  call.pieces = rest.length === 0 ? [] : [rest];
+  call.fragments = rest.length === 0 ? [] : [rest];
   call.receivedBytes = rest.length;
-  call.wantedBytes = wanted;
+  call.expectedBytes = expected;
 }
 
 /**
@@ -259,8 +264,8 @@ function dataFrames(stream: number, message: Buffer, last: number): Buffer[] {
   const data = Buffer.allocUnsafe(prefixBytes + message.length);
   message.copy(data, data.writeUInt32BE(message.length, data.writeUInt8(0, 0)));
   const frames: Buffer[] = [];
-  for (let at = 0; at < data.length; at += frameBytesMax) {
-    const end = at + frameBytesMax;
+  for (let at = 0; at < data.length; at += maxFrameBytes) {
+    const end = at + maxFrameBytes;
     const flag = end >= data.length ? last : 0;
     frames.push(frame(frameType.data, flag, stream, data.subarray(at, end)));
   }

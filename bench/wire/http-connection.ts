@@ -4,10 +4,10 @@
  */
 import { connect } from 'node:net';
 import type { Socket } from 'node:net';
-import { connect as connectSecurely } from 'node:tls';
+import { connect as connectTls } from 'node:tls';
 import { receiveBytes } from '../../platform/socket-bytes.js';
 
-export interface HttpReply {
+export interface HttpResponse {
   status: number;
   body: Buffer;
 }
@@ -17,23 +17,24 @@ export interface Credentials {
   /** Trusted CA certificate, in PEM format. */
   ca: string;
   /** Header lines sent with every request, each terminated by CRLF. */
-  fields: string;
+  headers: string;
 }
 
-const nothing = Buffer.alloc(0);
+const empty = Buffer.alloc(0);
 const endOfHead = Buffer.from('\r\n\r\n');
 
 export class HttpConnection {
-  private received: Buffer = nothing;
-  private waiting: { resolve: (reply: HttpReply) => void; reject: (error: Error) => void } | null = null;
+  private received: Buffer = empty;
+  private waiting: { resolve: (response: HttpResponse) => void; reject: (error: Error) => void } | null =
+    null;
 
   private constructor(
     private readonly socket: Socket,
     private readonly host: string,
-    private readonly fields: string,
+    private readonly headers: string,
   ) {
     socket.setNoDelay(true);
-    receiveBytes(socket, (bytes) => this.take(bytes));
+    receiveBytes(socket, (bytes) => this.receive(bytes));
     socket.on('error', (error) => this.fail(error));
     socket.on('close', () => this.fail(new Error('connection closed')));
   }
@@ -42,20 +43,20 @@ export class HttpConnection {
   static open(url: URL, credentials: Credentials | null = null): Promise<HttpConnection> {
     return new Promise((resolve, reject) => {
       const address = { port: Number(url.port), host: url.hostname };
-      const socket =
-        credentials === null ? connect(address) : connectSecurely({ ...address, ca: credentials.ca });
-      const connection = new HttpConnection(socket, url.host, credentials?.fields ?? '');
+      const socket = credentials === null ? connect(address) : connectTls({ ...address, ca: credentials.ca });
+      const connection = new HttpConnection(socket, url.host, credentials?.headers ?? '');
       socket.once(credentials === null ? 'connect' : 'secureConnect', () => resolve(connection));
       socket.once('error', reject);
     });
   }
 
-  /** Sends a request. `fields` contains additional header lines, each terminated by CRLF. */
-  request(method: string, path: string, body: Buffer | null = null, fields = ''): Promise<HttpReply> {
+  /** Sends a request. `headers` contains additional header lines, each terminated by CRLF. */
+  request(method: string, path: string, body: Buffer | null = null, headers = ''): Promise<HttpResponse> {
     return new Promise((resolve, reject) => {
+      if (!this.isOpen) throw new Error('connection closed');
       this.waiting = { resolve, reject };
       const length = body === null ? '' : `Content-Length: ${body.length}\r\n`;
-      const head = `${method} ${path} HTTP/1.1\r\nHost: ${this.host}\r\n${this.fields}${length}${fields}\r\n`;
+      const head = `${method} ${path} HTTP/1.1\r\nHost: ${this.host}\r\n${this.headers}${length}${headers}\r\n`;
       if (body === null) {
         this.socket.write(head, 'latin1');
         return;
@@ -72,20 +73,20 @@ export class HttpConnection {
     return !this.socket.destroyed && this.socket.writable;
   }
 
+  /** Closes the connection. A request in flight is rejected. */
   close(): void {
-    this.waiting = null;
     this.socket.destroy();
   }
 
-  private take(chunk: Buffer): void {
+  private receive(chunk: Buffer): void {
     // `chunk` is a receive buffer shared by all connections, so any retained bytes must be copied.
     const bytes = this.received.length === 0 ? chunk : Buffer.concat([this.received, chunk]);
-    const found = parseReply(bytes);
+    const found = parseResponse(bytes);
     if (found === null) {
       this.received = Buffer.from(bytes);
       return;
     }
-    this.received = found.end === bytes.length ? nothing : Buffer.from(bytes.subarray(found.end));
+    this.received = found.end === bytes.length ? empty : Buffer.from(bytes.subarray(found.end));
     const { waiting } = this;
     this.waiting = null;
     waiting?.resolve({ status: found.status, body: Buffer.from(found.body) });
@@ -98,40 +99,40 @@ export class HttpConnection {
   }
 }
 
-function parseReply(bytes: Buffer): (WholeBody & { status: number }) | null {
+function parseResponse(bytes: Buffer): (ParsedBody & { status: number }) | null {
   const headEnd = bytes.indexOf(endOfHead);
   if (headEnd < 0) return null;
   const head = bytes.toString('latin1', 0, headEnd);
   const length = /\r\ncontent-length: *(\d+)/i.exec(head)?.[1];
   const isChunked = length === undefined && /\r\ntransfer-encoding: *chunked/i.test(head);
-  const whole = isChunked
+  const parsed = isChunked
     ? parseChunks(bytes, headEnd + 4)
     : parseSized(bytes, headEnd + 4, Number(length ?? 0));
-  return whole === null ? null : { status: Number(head.slice(9, 12)), ...whole };
+  return parsed === null ? null : { status: Number(head.slice(9, 12)), ...parsed };
 }
 
-interface WholeBody {
+interface ParsedBody {
   body: Buffer;
   /** Offset at which the next response starts. */
   end: number;
 }
 
-function parseSized(bytes: Buffer, from: number, length: number): WholeBody | null {
+function parseSized(bytes: Buffer, from: number, length: number): ParsedBody | null {
   const end = from + length;
   return bytes.length < end ? null : { body: bytes.subarray(from, end), end };
 }
 
 /** Decodes a chunked body without trailers (RFC 9112, section 7.1). Returns null if it is incomplete. */
-export function parseChunks(bytes: Buffer, from: number): WholeBody | null {
-  const pieces: Buffer[] = [];
+export function parseChunks(bytes: Buffer, from: number): ParsedBody | null {
+  const chunks: Buffer[] = [];
   for (let at = from; ;) {
     const lineEnd = bytes.indexOf('\r\n', at);
     if (lineEnd < 0) return null;
     const size = Number.parseInt(bytes.toString('latin1', at, lineEnd), 16);
     const end = lineEnd + 2 + size + 2;
     if (bytes.length < end) return null;
-    if (size === 0) return { body: Buffer.concat(pieces), end };
-    pieces.push(bytes.subarray(lineEnd + 2, lineEnd + 2 + size));
+    if (size === 0) return { body: Buffer.concat(chunks), end };
+    chunks.push(bytes.subarray(lineEnd + 2, lineEnd + 2 + size));
     at = end;
   }
 }

@@ -21,7 +21,7 @@ export class RespConnection {
   private constructor(private readonly socket: Socket) {
     socket.setNoDelay(true);
     // Copy the bytes, because the receive buffer is reused across all connections.
-    receiveBytes(socket, (bytes) => this.take(Buffer.from(bytes)));
+    receiveBytes(socket, (bytes) => this.receive(Buffer.from(bytes)));
     socket.on('error', (error) => this.fail(error));
     socket.on('close', () => this.fail(new Error('connection closed')));
   }
@@ -38,6 +38,7 @@ export class RespConnection {
   /** Sends `commands` encoded commands and resolves with their replies. Rejects on the first error reply. */
   send(encoded: Buffer, commands: number): Promise<RespReply[]> {
     return new Promise((resolve, reject) => {
+      if (this.socket.destroyed) throw new Error('connection closed');
       this.batch = { replies: [], expected: commands, resolve, reject };
       this.socket.write(encoded);
     });
@@ -48,7 +49,7 @@ export class RespConnection {
     this.socket.destroy();
   }
 
-  private take(chunk: Buffer): void {
+  private receive(chunk: Buffer): void {
     this.unread = this.unread.length === 0 ? chunk : Buffer.concat([this.unread, chunk]);
     const { batch } = this;
     while (batch !== null && batch.replies.length < batch.expected) {
@@ -97,7 +98,7 @@ export function parseReply(bytes: Buffer): { reply: RespReply | Error; bytes: nu
   if (kind === '+') return { reply: line, bytes: after };
   if (kind === '-') return { reply: new Error(line), bytes: after };
   if (kind === ':') return { reply: Number(line), bytes: after };
-  if (kind !== '$') throw new Error(`a reply that begins with ${kind}`);
+  if (kind !== '$') throw new Error(`unsupported RESP type ${kind}`);
   const length = Number(line);
   if (length < 0) return { reply: null, bytes: after };
   if (bytes.length < after + length + 2) return null;

@@ -8,7 +8,7 @@ import { isReady } from '../kubernetes.js';
 import type { Kubernetes, PodView } from '../kubernetes.js';
 import type { Action, Trial } from '../trial.js';
 
-const clientsFile = 'bench/careless/clients.mjs';
+const clientsFile = 'bench/programs/misbehaving-clients.mjs';
 const podName = 'careless';
 /** Duration of one run of the misbehaving clients. They are restarted until the rollout is complete. */
 const spellSeconds = 30;
@@ -74,7 +74,7 @@ class CarelessClients {
 
   private async goOn(): Promise<void> {
     const input = await readFile(clientsFile, 'utf8');
-    const command = ['node', '--input-type=module', '-', 'careless', String(spellSeconds), this.url];
+    const command = ['node', '--input-type=module', '-', 'misbehaving', String(spellSeconds), this.url];
     while (!this.isOver) {
       await this.kubernetes.kubectl(['exec', '--stdin', podName, '--', ...command], { input });
       await pause(100);

@@ -2,155 +2,129 @@
  * Tests the benchmark's clients against real instances of the compared systems. The load generator implements
  * their protocols itself, so a bug in it would invalidate the comparison.
  */
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import path from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, jest } from '@jest/globals';
-import { measureCalls } from '../../../bench/calls/run.js';
-import { isInstalled } from '../../../bench/comparison/machine.js';
-import { compare } from '../../../bench/comparison/run.js';
-import { Keyspace } from '../../../bench/load/keyspace.js';
+import { Harness } from '../../../bench/harness/harness.js';
+import { retry } from '../../../bench/harness/helpers.js';
+import { Keyspace } from '../../../bench/harness/keyspace.js';
+import { api } from '../../../bench/scenarios/api.js';
+import { throughput } from '../../../bench/scenarios/throughput.js';
+import type { Measurement } from '../../../bench/scenarios/throughput.js';
 import { etcd } from '../../../bench/systems/etcd.js';
-import { kvorum, kvorumOfThree } from '../../../bench/systems/kvorum.js';
+import { kvorum, kvorumTls } from '../../../bench/systems/kvorum.js';
 import { redis } from '../../../bench/systems/redis.js';
+import { installedVersion } from '../../../bench/systems/system.js';
+import type { RunningSystem } from '../../../bench/systems/system.js';
 import { freePorts } from '../../process/free-ports.js';
-import type { Door, RunningSystem } from '../../../bench/systems/system.js';
+import { itWith } from '../../support/needs.js';
 
 jest.setTimeout(600_000);
 
-const systems = [kvorum, kvorumOfThree, etcd, redis];
-const installed = systems.filter(({ needs }) => needs === null || isInstalled(needs.program));
-let folder = '';
+const installed = [etcd, redis].filter((system) => installedVersion(system) !== null);
+const createHarness = async () => new Harness(await freePorts(40), () => undefined);
 
-beforeAll(() => {
-  folder = mkdtempSync(path.join(tmpdir(), 'kvorum-bench-test-'));
-});
-afterAll(() => rmSync(folder, { recursive: true, force: true }));
-
-describe.each(installed)('$name', (system) => {
-  let running: RunningSystem | null = null;
-  let doors: Door[] = [];
+describe.each([kvorum, kvorumTls, etcd, redis])('$name', (system) => {
+  const test = system.requires === null || installed.includes(system) ? it : it.skip;
+  let harness: Harness;
+  let running: RunningSystem;
 
   beforeAll(async () => {
-    running = await system.start(path.join(folder, system.name), await freePorts(30));
-    doors = running.doors;
+    harness = await createHarness();
+    running = await system.start(harness, harness.port);
   });
-  afterAll(() => running?.processes.stop());
+  afterAll(() => harness.close());
 
-  it('exposes the endpoints that it declares', () => {
-    expect(doors.map(({ name }) => name)).toEqual(system.doors);
+  test('exposes the endpoints that it declares', () => {
+    expect(running.endpoints.map(({ name }) => name)).toEqual(system.endpoints);
   });
 
-  it('returns a value written through one endpoint on every endpoint', async () => {
-    for (const [number, door] of doors.entries()) {
-      const writing = await door.connect(0);
-      const large = Buffer.alloc(50_000, `through door ${number}`);
-      await writing.put('key/large', large);
-      await writing.put('key/small', Buffer.from('s'));
-      await writing.put('key/small', Buffer.from('replaced'));
-      for (const other of doors) {
-        const reading = await other.connect(1);
-        expect((await reading.get('key/large'))?.equals(large)).toBe(true);
-        expect((await reading.get('key/small'))?.toString()).toBe('replaced');
-        expect(await reading.get('key/absent')).toBeNull();
-        reading.close();
+  test('returns a value written through one endpoint on every endpoint', async () => {
+    for (const endpoint of running.endpoints) {
+      const writer = await endpoint.connect(0);
+      const large = Buffer.alloc(50_000, endpoint.name);
+      await writer.put('key/large', large);
+      await writer.put('key/small', Buffer.from('s'));
+      await writer.put('key/small', Buffer.from('replaced'));
+      for (const other of running.endpoints) {
+        const reader = await other.connect(1);
+        expect((await reader.get('key/large'))?.equals(large)).toBe(true);
+        expect((await reader.get('key/small'))?.toString()).toBe('replaced');
+        expect(await reader.get('key/absent')).toBeNull();
+        reader.close();
       }
-      writing.close();
+      writer.close();
     }
   });
 
-  it('detects in its sample a value that another client has overwritten', async () => {
-    for (const door of doors) {
-      const connection = await door.connect(0);
+  test('detects during verification a value that another client has overwritten', async () => {
+    for (const endpoint of running.endpoints) {
+      const connection = await endpoint.connect(0);
       const keyspace = new Keyspace(20, 64);
-      const value = keyspace.newValue();
-      for (let index = 0; index < 20; index += 2) await keyspace.write(connection, index, value);
-      expect(await keyspace.checkSample(connection, 20)).toBe(10);
+      const write = keyspace.writer(connection);
+      for (let index = 0; index < 20; index += 2) await write(index);
+      expect(await keyspace.verify(endpoint, 20)).toBe(10);
       await connection.put(keyspace.key(4), Buffer.alloc(64));
-      await expect(keyspace.checkSample(connection, 20)).rejects.toThrow('another value');
+      await expect(keyspace.verify(endpoint, 20)).rejects.toThrow('does not have the value');
       connection.close();
     }
   });
 
-  it('measures all of its processes', () => {
-    const group = running?.processes;
-    expect(group?.pids().length).toBeGreaterThanOrEqual(3);
-    expect(group?.residentBytes()).toBeGreaterThan(1_000_000);
+  test('measures all of its processes', () => {
+    expect(running.processes.pids().length).toBeGreaterThanOrEqual(3);
+    expect(running.processes.residentMegabytes()).toBeGreaterThan(1);
   });
 
-  it('does not count a rejected write as successful', async () => {
+  test('does not count a rejected write as successful', async () => {
     // Redis accepts any key, so its replicas are killed to leave the write unacknowledged.
-    const group = running?.processes;
-    const replicas = system === redis ? (group?.pids().slice(1, 3) ?? []) : [];
-    for (const replica of replicas) process.kill(replica, 'SIGKILL');
-    const areLeft = () => group?.pids().some((pid) => replicas.includes(pid)) === true;
-    while (areLeft()) await new Promise((resolve) => setTimeout(resolve, 50));
-    const key = system === redis ? 'key' : '';
-    for (const door of doors) {
-      const connection = await door.connect(0);
-      await expect(connection.put(key, Buffer.from('v'))).rejects.toThrow();
+    if (system === redis) {
+      for (const replica of running.processes.pids().slice(1, 3)) process.kill(replica, 'SIGKILL');
+      await retry(() => expect(running.processes.pids()).toHaveLength(1));
+    }
+    for (const endpoint of running.endpoints) {
+      const connection = await endpoint.connect(0);
+      await expect(connection.put(system === redis ? 'key' : '', Buffer.from('v'))).rejects.toThrow();
       connection.close();
     }
   });
 });
 
-it('reports the systems that are not installed, and always includes Kvorum', () => {
-  const missing = systems.filter((system) => !installed.includes(system)).map(({ needs }) => needs?.program);
-  if (missing.length > 0)
-    process.stderr.write(`not installed here, not compared with: ${missing.join(', ')}\n`);
-  expect(installed).toContain(kvorum);
-});
-
-it('a short comparison fills every row, verifies the written data and counts syncs on a majority', async () => {
-  const options = {
-    clients: [1],
-    rounds: 2,
-    seconds: 0.3,
-    warmUpSeconds: 0.3,
-    settleSeconds: 0.3,
-    idleSeconds: 1,
-    keys: 200,
-    folder,
-  };
-  const lines: string[] = [];
-  const say = (line: string) => lines.push(line);
-  const { rows, systems: facts } = await compare({
-    ...options,
-    systems: installed,
-    port: await freePorts(30),
-    say,
-  });
-  expect(new Set(rows.map(({ door }) => door))).toEqual(
-    new Set(['kvorum', 'kvorum-primary', ...othersMeasured()]),
+it('fills every throughput row, verifies the written data and counts syncs on a majority', async () => {
+  const harness = await createHarness();
+  const durations = { duration: 0, warmUp: 0, settle: 0, idle: 0.2 };
+  const options = { ...durations, against: installed, tls: false, clients: [1], rounds: 1, keys: 64 };
+  const { tables, samples } = await throughput.run(options, harness).finally(() => harness.close());
+  const measurements = samples as Measurement[];
+  expect(new Set(measurements.map(({ endpoint }) => endpoint))).toEqual(
+    new Set([
+      'kvorum',
+      'kvorum-primary',
+      ...(installed.length > 0 ? ['kvorum-3'] : []),
+      ...installed.flatMap(({ name }) => (name === 'etcd' ? [name, 'etcd-any'] : name)),
+    ]),
   );
-  for (const { rounds } of rows) {
-    expect(rounds).toHaveLength(2);
-    for (const { operations, failed, p50Millis, generatorCpuMicros } of rounds) {
-      expect(operations).toBeGreaterThan(0);
-      expect(generatorCpuMicros).toBeGreaterThan(0);
-      expect(failed).toBe(0);
-      expect(p50Millis).toBeGreaterThan(0);
-    }
+  for (const { operations, firstError, p50Ms, generatorCpuMicros } of measurements) {
+    expect(firstError).toBeNull();
+    expect(Math.min(operations, p50Ms, generatorCpuMicros)).toBeGreaterThan(0);
   }
-  for (const { fsyncs, sampleCompared, idleCpuPercent } of facts) {
-    expect(sampleCompared).toBeGreaterThan(0);
-    expect(idleCpuPercent).not.toBeNull();
-    if (fsyncs === null) continue;
-    // With one sequential client no syncs are shared, and each write reaches at least two disks.
-    expect(fsyncs.perWrite.reduce((sum, count) => sum + count, 0)).toBeGreaterThanOrEqual(2);
+  const systems = tables.find(({ title }) => title === 'Systems')?.rows ?? [];
+  expect(systems.length).toBeGreaterThan(installed.length);
+  for (const row of systems) {
+    expect(row['keys verified']).toBeGreaterThan(0);
+    expect(row['idle CPU %']).toBeGreaterThanOrEqual(0);
+    const syncs = row['syncs per write, by process'];
+    // The cell is empty without strace. With one sequential client, each write is synced on at least two disks.
+    if (typeof syncs !== 'string') continue;
+    expect(syncs.split(' + ').reduce((total, count) => total + Number(count), 0)).toBeGreaterThan(1.99);
   }
-  expect(lines.length).toBeGreaterThan(rows.length);
 });
 
-function othersMeasured(): string[] {
-  const names = installed.flatMap(({ name }) => (name === 'kvorum' ? [] : [name]));
-  return names.includes('etcd') ? [...names, 'etcd-any'] : names;
-}
-
-it('measures every API operation on both Kvorum and etcd', async () => {
-  if (!installed.includes(etcd)) return;
-  const shape = { rounds: 1, seconds: 0.3, watchers: 50, folder: path.join(folder, 'calls') };
-  const rows = await measureCalls({ ...shape, port: await freePorts(40), say: () => undefined });
-  expect(rows.filter(({ failure }) => failure !== null)).toEqual([]);
-  for (const { kvorum: own, etcd: other } of rows) expect([own.length, other.length]).toEqual([1, 1]);
-});
+itWith('etcd')(
+  'measures every API operation on both Kvorum and etcd',
+  async () => {
+    const harness = await createHarness();
+    const options = { rounds: 1, duration: 0.3, warmUp: 0, keys: 2_000, watchers: 50 };
+    const { tables } = await api.run(options, harness).finally(() => harness.close());
+    const rows = tables.flatMap((table) => table.rows);
+    expect(rows).toHaveLength(10);
+    expect(rows.filter(({ measured }) => measured === null)).toEqual([]);
+  },
+);

@@ -22,18 +22,20 @@ it('appends a section that has no markers yet', () => {
 });
 
 it('rejects a document with a missing marker or with markers in the wrong order', () => {
-  expect(() => withSection('<!-- end of one --> <!-- measured: one -->', 'one', 'x')).toThrow('needs');
-  expect(() => withSection('<!-- measured: one -->', 'one', 'x')).toThrow('needs');
+  expect(() => withSection('<!-- end of one --> <!-- measured: one -->', 'one', 'x')).toThrow(
+    'invalid markers',
+  );
+  expect(() => withSection('<!-- measured: one -->', 'one', 'x')).toThrow('invalid markers');
 });
 
 it('writes the chart next to the document', () => {
-  const folder = mkdtempSync(path.join(tmpdir(), 'kvorum-document-'));
+  const directory = mkdtempSync(path.join(tmpdir(), 'kvorum-document-'));
   try {
-    const file = path.join(folder, 'speed.md');
-    writeSection(file, { name: 'one', text: 'table', picture: '<svg/>' });
+    const file = path.join(directory, 'speed.md');
+    writeSection(file, { name: 'one', text: 'table', svg: '<svg/>' });
     expect(readFileSync(file, 'utf8')).toContain('table\n\n![one](speed/one.svg)');
-    expect(readFileSync(path.join(folder, 'speed', 'one.svg'), 'utf8')).toBe('<svg/>');
+    expect(readFileSync(path.join(directory, 'speed', 'one.svg'), 'utf8')).toBe('<svg/>');
   } finally {
-    rmSync(folder, { recursive: true, force: true });
+    rmSync(directory, { recursive: true, force: true });
   }
 });

@@ -2,14 +2,23 @@
 import { describe, expect, it } from '@jest/globals';
 import fc from 'fast-check';
 import {
+  countRows,
   decodePutRevision,
   decodeRangeValue,
+  decodeWatchResponse,
+  encodeKeepAlive,
+  encodeList,
   encodePut,
+  encodePuts,
   encodeRange,
+  encodeWatch,
+  hasSucceeded,
+  isKeptAlive,
+  prefixRangeEnd,
 } from '../../../bench/wire/etcd-messages.js';
 import { encodeCommand, parseReply } from '../../../bench/wire/resp-connection.js';
 import { parseChunks } from '../../../bench/wire/http-connection.js';
-import { perProcess } from '../../../bench/systems/fsync-count.js';
+import { countByProcess } from '../../../bench/harness/fsync-count.js';
 
 const hex = (bytes: Buffer) => bytes.toString('hex');
 
@@ -40,8 +49,33 @@ describe('etcd messages', () => {
 
   it('reject a put response without a revision', () => {
     expect(decodePutRevision(Buffer.from('0a0418ac0220', 'hex').subarray(0, 5))).toBe(300);
-    expect(() => decodePutRevision(Buffer.from('0a00', 'hex'))).toThrow('without a revision');
-    expect(() => decodePutRevision(Buffer.alloc(0))).toThrow('without a revision');
+    expect(() => decodePutRevision(Buffer.from('0a00', 'hex'))).toThrow('has no revision');
+    expect(() => decodePutRevision(Buffer.alloc(0))).toThrow('has no revision');
+  });
+
+  it('of transactions, listings, leases and watches are encoded as protoc encodes them', () => {
+    expect(hex(encodePuts(['k'], Buffer.from('v')))).toBe('12081206' + '0a016b120176');
+    expect(hex(encodeList('a', 'b', 1_000))).toBe('0a0161' + '120162' + '18e807' + '4001');
+    expect(hex(encodeKeepAlive(300))).toBe('08ac02');
+    expect(hex(encodeWatch('a', ''))).toBe('0a03' + '0a0161');
+    expect(hex(encodeWatch('a', 'b'))).toBe('0a06' + '0a0161' + '120162');
+  });
+
+  it('are decoded from responses', () => {
+    expect(hasSucceeded(Buffer.from('0a001001', 'hex'))).toBe(true);
+    expect(hasSucceeded(Buffer.from('0a00', 'hex'))).toBe(false);
+    expect(countRows(Buffer.from('0a00' + '1200' + '1200' + '2002', 'hex'))).toBe(2);
+    expect(isKeptAlive(Buffer.from('0a00' + '1001' + '183c', 'hex'))).toBe(true);
+    expect(isKeptAlive(Buffer.from('0a00' + '1001', 'hex'))).toBe(false);
+    expect(decodeWatchResponse(Buffer.from('0a00' + '1801', 'hex'))).toEqual({ isCreated: true, events: 0 });
+    expect(decodeWatchResponse(Buffer.from('0a00' + '5a00' + '5a00', 'hex'))).toEqual({
+      isCreated: false,
+      events: 2,
+    });
+  });
+
+  it('use a range end that covers all keys with the prefix', () => {
+    expect(prefixRangeEnd('page/')).toBe('page0');
   });
 });
 
@@ -61,10 +95,10 @@ describe('Redis protocol', () => {
       ['-ERR no\r\n', new Error('ERR no')],
     ];
     fc.assert(
-      fc.property(fc.constantFrom(...replies), fc.string(), fc.nat(), ([text, wanted], rest, cut) => {
-        const whole = parseReply(Buffer.from(text + rest));
-        expect(whole).toEqual({ reply: wanted, bytes: text.length });
-        expect(parseReply(Buffer.from(text.slice(0, cut % text.length)))).toBeNull();
+      fc.property(fc.constantFrom(...replies), fc.string(), fc.nat(), ([text, expected], rest, length) => {
+        const parsed = parseReply(Buffer.from(text + rest));
+        expect(parsed).toEqual({ reply: expected, bytes: text.length });
+        expect(parseReply(Buffer.from(text.slice(0, length % text.length)))).toBeNull();
       }),
     );
   });
@@ -75,8 +109,8 @@ describe('chunked replies', () => {
     const text = 'head4\r\nab\r\n\r\na\r\n0123456789\r\n0\r\n\r\n';
     const found = parseChunks(Buffer.from(`${text}next`), 4);
     expect(found).toEqual({ body: Buffer.from('ab\r\n0123456789'), end: text.length });
-    for (let cut = 4; cut < text.length; cut += 1)
-      expect(parseChunks(Buffer.from(text.slice(0, cut)), 4)).toBeNull();
+    for (let length = 4; length < text.length; length += 1)
+      expect(parseChunks(Buffer.from(text.slice(0, length)), 4)).toBeNull();
   });
 });
 
@@ -90,11 +124,11 @@ describe('fsync calls in a trace', () => {
       '99 fdatasync(5) = 0',
       '11 write(5, "fsync(", 6) = 6',
     ].join('\n');
-    const processOfThread = new Map([
+    const pidByThread = new Map([
       [11, 10],
       [12, 10],
       [21, 20],
     ]);
-    expect(perProcess(trace, processOfThread)).toEqual([2, 1, 1]);
+    expect(countByProcess(trace, pidByThread)).toEqual([2, 1, 1]);
   });
 });

@@ -1,0 +1,119 @@
+/** Open-loop load generators, which send requests at a fixed rate to measure the latency that clients see. */
+import { HttpConnection } from '../wire/http-connection.js';
+import { randomIndex, roundRobin, sleep, times } from './helpers.js';
+import { LatencyHistogram } from './latency-histogram.js';
+import { sum } from './statistics.js';
+
+/** Latencies and failures of a series of requests. */
+export class Responses {
+  readonly latencies = new LatencyHistogram();
+  /** Number of failed requests by HTTP status. Status 0 means that no response arrived. */
+  readonly failures = new Map<number, number>();
+
+  get failed(): number {
+    return sum(this.failures.values());
+  }
+
+  get p99Ms(): number {
+    return this.latencies.quantileMs(0.99);
+  }
+
+  add(status: number, ms: number): void {
+    this.latencies.add(ms);
+    if (status === 0 || status >= 300) this.failures.set(status, (this.failures.get(status) ?? 0) + 1);
+  }
+}
+
+/** Writes small values at a fixed rate over a fixed number of connections. */
+export class PacedWriter {
+  private responses = new Responses();
+  private isStopped = false;
+  private readonly finished: Promise<unknown>;
+
+  /** Starts the clients, distributed across `urls`. Each has at most one write in flight. */
+  constructor(urls: readonly URL[], perSecond = 100, clients = 32) {
+    const gapMs = 1_000 / perSecond;
+    this.finished = Promise.all(
+      times(clients, (client) => this.write(roundRobin(urls, client), gapMs * client, gapMs * clients)),
+    );
+  }
+
+  /** Returns the responses since the previous call. */
+  sample(): Responses {
+    const { responses } = this;
+    this.responses = new Responses();
+    return responses;
+  }
+
+  async stop(): Promise<void> {
+    this.isStopped = true;
+    await this.finished;
+  }
+
+  private async write(url: URL, offsetMs: number, intervalMs: number): Promise<void> {
+    const connection = await HttpConnection.open(url);
+    const value = Buffer.alloc(256, 'v');
+    for (let dueAt = performance.now() + offsetMs; !this.isStopped; dueAt += intervalMs) {
+      const earlyMs = dueAt - performance.now();
+      if (earlyMs > 0) await sleep(earlyMs / 1_000);
+      // Measure a delayed write from its scheduled time, to avoid coordinated omission.
+      const startedAt = earlyMs > 0 ? performance.now() : dueAt;
+      const { status } = await connection.request('PUT', `/v1/kv/paced/${randomIndex(10_000)}`, value);
+      this.responses.add(status, performance.now() - startedAt);
+    }
+    connection.close();
+  }
+}
+
+const pooled = { intervalMs: 20, keys: 1_000, value: Buffer.alloc(100, 'v'), timeoutMs: 30_000 };
+
+/**
+ * Alternates small writes and reads at a fixed rate, without retries. Like an application with a connection
+ * pool, it opens another connection whenever all are busy, so it also detects rejected connections.
+ */
+export class PooledClient {
+  private readonly pools: { url: URL; idle: HttpConnection[] }[];
+
+  constructor(urls: readonly URL[]) {
+    this.pools = urls.map((url) => ({ url, idle: [] }));
+  }
+
+  /** Writes the keys that `start` reads. */
+  async preload(): Promise<void> {
+    const responses = new Responses();
+    for (let key = 0; key < pooled.keys; key += 20)
+      await Promise.all(times(20, (offset) => this.send('PUT', key + offset, responses)));
+    if (responses.failed > 0) throw new Error(`${responses.failed} preload writes failed`);
+  }
+
+  /** Starts sending requests and recording them in `responses`. Returns a function that stops sending. */
+  start(responses: Responses): () => void {
+    const startedAt = performance.now();
+    let sent = 0;
+    const timer = setInterval(() => {
+      // Catch up after a late timer to maintain the average rate.
+      for (; sent * pooled.intervalMs < performance.now() - startedAt; sent += 1)
+        void this.send(sent % 2 === 0 ? 'PUT' : 'GET', (sent >> 1) % pooled.keys, responses);
+    }, pooled.intervalMs);
+    return () => clearInterval(timer);
+  }
+
+  private async send(method: 'PUT' | 'GET', key: number, responses: Responses): Promise<void> {
+    const { url, idle } = roundRobin(this.pools, key);
+    const startedAt = performance.now();
+    let connection = idle.pop();
+    while (connection?.isOpen === false) connection = idle.pop();
+    const timer = setTimeout(() => connection?.close(), pooled.timeoutMs);
+    let status = 0;
+    try {
+      connection ??= await HttpConnection.open(url);
+      const body = method === 'PUT' ? pooled.value : null;
+      ({ status } = await connection.request(method, `/v1/kv/pooled/${key}`, body));
+      idle.push(connection);
+    } catch {
+      connection?.close();
+    }
+    clearTimeout(timer);
+    responses.add(status, performance.now() - startedAt);
+  }
+}
