@@ -101,7 +101,9 @@ function keyIdOf(key: KeyObject): Buffer {
 
 function addressBytes(address: string): Buffer {
   if (isIP(address) === 4) return Buffer.from(address.split('.').map(Number));
-  const [head = '', tail] = address.split('::');
+  // The URL parser converts an embedded IPv4 address (::ffff:10.1.2.3) to hexadecimal. It rejects zone IDs.
+  const canonical = new URL(`http://[${address.replace(/%.*/, '')}]`).hostname.slice(1, -1);
+  const [head = '', tail] = canonical.split('::');
   const groups = (text: string) => (text === '' ? [] : text.split(':').map((group) => parseInt(group, 16)));
   const [before, after] = [groups(head), groups(tail ?? '')];
   const between = Array<number>(8 - before.length - after.length).fill(0);

@@ -24,6 +24,16 @@ describe('the built-in certificate authority', () => {
     expect(known.checkHost('kv.other')).toBeUndefined();
   });
 
+  it.each([
+    ['::ffff:10.1.2.3', '::ffff:a01:203'],
+    ['0:0:0:0:0:ffff:192.168.0.1', '::ffff:c0a8:1'],
+    ['64:ff9b::1.2.3.4', '64:ff9b::102:304'],
+    ['fe80::1%eth0', 'fe80::1'],
+  ])('encodes the IPv6 address %s as %s', (name, address) => {
+    const certificate = new X509Certificate(issue(authority, ['kv.shop', name], now).cert);
+    expect(certificate.checkIP(address)).toBe(address);
+  });
+
   it('is valid for ten years, even past 2050, and issues certificates for one year', () => {
     const days = (pem: string) => Math.round((Date.parse(new X509Certificate(pem).validTo) - now) / dayMs);
     expect([days(server.cert), days(authority.cert)]).toEqual([365, 3_650]);
