@@ -7,7 +7,7 @@ import { changedKeys } from '../../protocol/entry-changes.js';
 import { entryContent } from '../../protocol/entry.js';
 import { scopeOf } from '../../protocol/idempotency.js';
 import type { Identity, PartitionRecord } from '../../ring/ring-record.js';
-import { hasIdentity, storeKey } from '../../ring/ring-record.js';
+import { commitQuorum, hasIdentity, storeKey } from '../../ring/ring-record.js';
 import { holds } from '../../rules.js';
 import type { Applier } from '../table/applier.js';
 import { acksOf } from '../table/applier.js';
@@ -245,21 +245,21 @@ export class Leadership {
     const told = syncedEpoch === record.epoch || !holds('not-applied-needs-ring');
     const settledEpoch = told ? syncedEpoch : 0;
     replica.unresolved = replica.unresolved.filter((write) => {
-      if (write.epoch < settledEpoch) return this.settle(replica, write);
+      if (write.epoch < settledEpoch) return this.settle(replica, write, record);
       if (this.context.now < write.giveUpAt) return true;
       this.context.answer(() => write.done({ type: 'unknown', reason: 'the primary changed' }));
       return false;
     });
   }
 
-  private settle(replica: Replica, write: UnresolvedWrite): false {
+  private settle(replica: Replica, write: UnresolvedWrite, record: PartitionRecord): false {
     const { done, epoch, seq } = write;
-    if (replica.log.hasDurable(epoch, seq)) this.answerApplied(replica, write);
+    if (replica.log.hasDurable(epoch, seq)) this.answerApplied(replica, write, record);
     else this.context.answer(() => done(notApplied('moved', 'the new primary does not hold it')));
     return false;
   }
 
-  private answerApplied({ partition }: Replica, write: UnresolvedWrite): void {
+  private answerApplied({ partition }: Replica, write: UnresolvedWrite, record: PartitionRecord): void {
     const { epoch, seq, created, result, done } = write;
     const outcome: WriteOutcome = {
       type: 'applied',
@@ -267,7 +267,8 @@ export class Leadership {
       partition,
       created,
       replayed: false,
-      acks: 2,
+      // The ring confirms a leader only after a majority of its voters has the leader's log.
+      acks: commitQuorum(record.voters.length),
       ...(result === null ? {} : { result }),
     };
     this.context.answer(() => done(outcome));

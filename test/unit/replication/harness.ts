@@ -355,10 +355,12 @@ export class ScriptedWorker {
   /**
    * Makes the worker the leader of `epoch`, acknowledged by both followers but not yet confirmed by the ring.
    */
-  lead(epoch: number): void {
+  lead(epoch: number, newVoters = voters): void {
     this.fence(epoch);
     const { syncedEpoch, lastSeq } = this.replica.log.durable;
-    const items: ControlRequestOf<'lead'>['items'] = [{ partition: 0, syncedEpoch, lastSeq, voters }];
+    const items: ControlRequestOf<'lead'>['items'] = [
+      { partition: 0, syncedEpoch, lastSeq, voters: newVoters },
+    ];
     this.worker.controllerRequest('controller', {
       type: 'lead',
       requestId: 2,
@@ -388,7 +390,7 @@ export class ScriptedWorker {
       epochCounter: 100,
       partitionCount: 1,
       replicationFactor: 3,
-      members: Object.fromEntries(voters.map(({ id }) => [id, memberAt(id)])),
+      members: Object.fromEntries([...voters, ...record.voters].map(({ id }) => [id, memberAt(id)])),
       partitions: [record],
     };
     this.worker.controllerRequest('controller', { type: 'ring', payload: encodeRing(ring) });
