@@ -169,7 +169,7 @@ export class FailureDetector {
       const view = other.peers.get(facts.id);
       if (view === undefined) continue;
       if (view.connected) return false;
-      if (now - view.since >= 0) complaints += 1;
+      complaints += 1;
     }
     return complaints >= 2 && now - facts.heardAt > this.limits.heartbeatIntervalMs;
   }

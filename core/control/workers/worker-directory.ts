@@ -12,8 +12,6 @@ export type Liveness = 'unknown' | 'alive' | 'suspected' | 'dead';
 
 export interface PeerView {
   connected: boolean;
-  /** Time of the last change of `connected`, on the controller's monotonic clock. */
-  since: number;
 }
 
 export interface WorkerFacts {
@@ -215,11 +213,7 @@ export function mergeHeartbeat(
   if (heartbeat.diskFull && !facts.diskFull) facts.diskFullSince = now;
   facts.diskFull = heartbeat.diskFull;
   const peers = new Map<WorkerId, PeerView>();
-  for (const peer of heartbeat.peers) {
-    const before = facts.peers.get(peer.id);
-    const same = before?.connected === peer.connected;
-    peers.set(peer.id, { connected: peer.connected, since: same ? before.since : now });
-  }
+  for (const { id, connected } of heartbeat.peers) peers.set(id, { connected });
   const peersChanged = [...peers].some(([id, view]) => facts.peers.get(id)?.connected !== view.connected);
   facts.peers = peers;
   facts.peersAt = now;

@@ -84,13 +84,13 @@ export class Scene {
 
   cut(id: string, ...others: string[]): void {
     for (const other of others) {
-      this.facts(id).peers.set(other, { connected: false, since: 0 });
-      this.facts(other).peers.set(id, { connected: false, since: 0 });
+      this.facts(id).peers.set(other, { connected: false });
+      this.facts(other).peers.set(id, { connected: false });
     }
   }
 
   hears(id: string, other: string): void {
-    this.facts(id).peers.set(other, { connected: true, since: 0 });
+    this.facts(id).peers.set(other, { connected: true });
   }
 
   view(): PlanView {
