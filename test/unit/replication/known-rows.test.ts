@@ -121,7 +121,10 @@ describe('RowCache', () => {
     known.applied(generation, 'k', { epoch: 1, seq: 9 }, () => row(10, 9));
     expect(known.get(generation, 'k')).toMatchObject({ version: { seq: 9 }, row: { value: { length: 10 } } });
     for (const key of ['d', 'e', 'f']) known.read(generation, key, row(1_000));
-    expect(known.get(generation, 'k')?.version?.seq ?? 9).toBe(9);
+    expect(known.get(generation, 'k')?.version).toEqual({ epoch: 1, seq: 9 });
+    // Once the row has been evicted, the version cache must still have the latest version.
+    for (const key of ['g', 'h', 'i', 'j', 'l', 'm', 'n', 'o']) known.read(generation, key, row(1_000));
+    expect(known.get(generation, 'k')).toEqual({ version: { epoch: 1, seq: 9 }, row: null });
   });
 
   it('caches only the version of a large value', () => {
