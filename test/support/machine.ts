@@ -4,6 +4,7 @@
  */
 import { spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
+import { networkInterfaces } from 'node:os';
 
 const chromiumPlaces = [
   process.env.KVORUM_CHROMIUM ?? '',
@@ -48,6 +49,11 @@ const needs = {
   etcd: { isHere: () => succeeds('etcd', '--version'), from: 'apt-get install etcd-server' },
   go: { isHere: () => succeeds('go', 'version'), from: 'apt-get install golang, 1.21 or newer' },
   helm: { isHere: () => succeeds(helmProgram, 'version'), from: 'https://helm.sh, or KVORUM_HELM' },
+  ipv6: {
+    isHere: () =>
+      Object.values(networkInterfaces()).some((all) => all?.some(({ address }) => address === '::1')),
+    from: 'enable IPv6 on the loopback interface',
+  },
   java: { isHere: () => succeeds('javac', '-version'), from: 'apt-get install default-jdk, 17 or newer' },
   linux: { isHere: () => process.platform === 'linux', from: 'a machine with Linux' },
   nginx: { isHere: () => succeeds('nginx', '-v'), from: 'apt-get install nginx-light' },

@@ -117,14 +117,11 @@ it('fills every throughput row, verifies the written data and counts syncs on a 
   }
 });
 
-itWith('etcd')(
-  'measures every API operation on both Kvorum and etcd',
-  async () => {
-    const harness = await createHarness();
-    const options = { rounds: 1, duration: 0.3, warmUp: 0, keys: 2_000, watchers: 50 };
-    const { tables } = await api.run(options, harness).finally(() => harness.close());
-    const rows = tables.flatMap((table) => table.rows);
-    expect(rows).toHaveLength(10);
-    expect(rows.filter(({ measured }) => measured === null)).toEqual([]);
-  },
-);
+itWith('etcd')('measures every API operation on both Kvorum and etcd', async () => {
+  const harness = await createHarness();
+  const options = { rounds: 1, duration: 0.3, warmUp: 0, keys: 2_000, watchers: 50 };
+  const { tables } = await api.run(options, harness).finally(() => harness.close());
+  const rows = tables.flatMap((table) => table.rows);
+  expect(rows).toHaveLength(10);
+  expect(rows.filter(({ measured }) => measured === null)).toEqual([]);
+});
