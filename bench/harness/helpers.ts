@@ -15,11 +15,13 @@ export async function retry<Result>(
   operation: () => Result | Promise<Result>,
   { timeoutSeconds = 60, pauseSeconds = 0.2 } = {},
 ): Promise<Result> {
-  for (const startedAt = performance.now(); ; await sleep(pauseSeconds)) {
+  const startedAt = performance.now();
+  for (;;) {
     try {
       return await operation();
     } catch (error) {
       if (secondsSince(startedAt) > timeoutSeconds) throw error;
+      await sleep(pauseSeconds);
     }
   }
 }

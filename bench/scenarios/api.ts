@@ -246,8 +246,11 @@ async function measureWatcherCost(system: Api, { watchers: count }: Options): Pr
   const cpuBefore = processes.cpuMicros();
   for (let event = 1; event <= events; event += 1) {
     await writer.put(target.key, value);
-    for (const startedAt = performance.now(); received < event * count; await sleep(0.001))
+    const startedAt = performance.now();
+    while (received < event * count) {
       if (secondsSince(startedAt) > 60) throw new Error(`${event * count - received} events did not arrive`);
+      await sleep(0.001);
+    }
   }
   const cpuMicros = (processes.cpuMicros() - cpuBefore) / (events * count);
   const kilobytes = ((processes.residentMegabytes() - megabytesBefore) * 1_000) / count;

@@ -36,8 +36,11 @@ export const stalledWatchers = defineScenario({
     let events = 0;
     for (const startedAt = performance.now(); secondsSince(startedAt) < seconds;) {
       let failedEvents = 0;
-      for (const windowStart = performance.now(); secondsSince(windowStart) < windowSeconds; await sleep(0.1))
+      const windowStart = performance.now();
+      while (secondsSince(windowStart) < windowSeconds) {
         await publisher.put(`watched/${events++ % 100}`, value).catch(() => (failedEvents += 1));
+        await sleep(0.1);
+      }
       const { latencies, failed, p99Ms } = writer.sample();
       const row = {
         events,
