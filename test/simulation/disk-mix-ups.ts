@@ -89,8 +89,9 @@ export class DiskMixUps {
 
   /** Mounts two volumes on each other's workers for `afterMs` milliseconds. */
   swap(one: WorkerNode, other: WorkerNode, afterMs: number): void {
-    // A full restore keeps its disk snapshots by worker name, so it cannot be combined with a swap.
-    if (this.swapped !== null || one === other || this.world.profile.restoresAll) return;
+    // A full restore and a disaster replace disks by worker name, so the swap could not be undone afterwards.
+    const { restoresAll, losesMost } = this.world.profile;
+    if (this.swapped !== null || one === other || restoresAll || losesMost) return;
     if (one.run === null || other.run === null || one.olderTwin !== null || other.olderTwin !== null) return;
     this.world.coverage.count('disks swapped');
     this.exchange(one, other);
